@@ -193,6 +193,24 @@ fn migration_runs_between_the_starts_of_two_servers() {
 }
 
 #[test]
+fn listed_nodes_start_one_by_one() {
+    let Some(env) = set_up() else { return };
+    env.assert_succeeds("cp -r $ROOT/examples/causal-store store");
+    edit(
+        &env,
+        "store/store.toml",
+        "listen =",
+        "after = ['n2', 'n0']\nlisten =",
+    );
+    env.assert_succeeds(
+        "splitbrain test store/store.toml --dir store/class/correct --seed 1 --time-limit 1",
+    );
+
+    let log = env.stdout("splitbrain log --type node | grep -E 'started|ready' | grep -o 'n[0-2]'");
+    assert_eq!(log, "n2\nn2\nn0\nn0\nn1\nn1\n");
+}
+
+#[test]
 fn failed_migration_keeps_the_server_from_starting() {
     let Some(env) = set_up() else { return };
     edit(

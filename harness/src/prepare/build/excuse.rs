@@ -88,8 +88,7 @@ fn find_line<'a>(output: &'a str, parts: &[&str]) -> Option<&'a str> {
 /// Returns a description of a failed build if the machine may be the cause. The build controls its
 /// `output`, so this is never certain.
 pub(crate) fn find_excuse(error: &CommandError, output: &str) -> Option<String> {
-    let network_error = find_line(output, NETWORK_ERRORS);
-    if let Some(line) = network_error {
+    if let Some(line) = find_line(output, NETWORK_ERRORS) {
         let advice = if error.was_offline {
             " If the build needs the network, pass --build-network."
         } else {
@@ -106,6 +105,7 @@ pub(crate) fn find_excuse(error: &CommandError, output: &str) -> Option<String> 
                 "the build has no network. To allow it, pass --build-network. {line}"
             ));
         }
+        return Some(format!("the build could not download a dependency: {line}"));
     }
 
     let was_killed = matches!(
@@ -117,9 +117,7 @@ pub(crate) fn find_excuse(error: &CommandError, output: &str) -> Option<String> 
     }
 
     let missing_library = || output.lines().find(|line| is_missing_library(line));
-    let line = network_error
-        .or_else(|| find_line(output, MACHINE_ERRORS))
-        .or_else(missing_library)?;
+    let line = find_line(output, MACHINE_ERRORS).or_else(missing_library)?;
     Some(format!(
         "this machine could not build the program: {}",
         line.trim()

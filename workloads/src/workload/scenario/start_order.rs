@@ -15,10 +15,17 @@ impl Scenario {
             let to_error =
                 |message| ScenarioError::new(format!("process.{table}"), "after", message);
 
+            let mut is_listed = false;
             for name in &self.processes[table].after {
+                // With `after = ["n0", "n1"]` on all nodes, they start in that order.
+                if *name == layout.ids[index] {
+                    is_listed = true;
+                }
                 let mut predecessors = find_predecessors(layout, name).map_err(to_error)?;
-                // With `after = ["n0"]` on all nodes, n0 itself starts first.
-                predecessors.retain(|&other| other != index);
+                predecessors.retain(|&other| {
+                    let is_copy = layout.processes[other].table == layout.processes[index].table;
+                    other != index && !(is_listed && is_copy)
+                });
                 layout.processes[index].after.extend(predecessors);
             }
             if waits_for_itself(layout, index) {
