@@ -1,6 +1,11 @@
 //! The source locations that stack traces name.
 
+use std::collections::BTreeMap;
 use std::fmt;
+
+use checker::formatting::truncate;
+
+const MAX_LOCATION_CHARS: usize = 100;
 
 /// Parts of the paths of runtimes and libraries.
 const LIBRARY_PATH_PARTS: &[&str] = &[
@@ -58,4 +63,40 @@ pub(super) fn is_library_path(path: &str) -> bool {
 /// Returns the part of `path` after its last slash.
 pub(super) fn base_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)
+}
+
+/// Parses the output of `addr2line -a -i`. Returns for each address its innermost line outside of
+/// libraries, or else its outermost line.
+pub(crate) fn parse_source_lines(output: &str) -> BTreeMap<u64, String> {
+    let mut lines = BTreeMap::new();
+    let mut current = None;
+    for text in output.lines() {
+        let without_discriminator = text.split(" (").next().unwrap_or(text);
+        if let Some(digits) = text.strip_prefix("0x") {
+            current = u64::from_str_radix(digits, 16).ok();
+        } else if let Some(address) = current
+            && let Some(location) = Location::parse(without_discriminator)
+        {
+            lines.insert(address, truncate(&location.to_string(), MAX_LOCATION_CHARS));
+            if !is_library_path(&location.path) {
+                current = None;
+            }
+        }
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn source_line_is_the_innermost_one_of_the_program() {
+        let output = "0x10\n/usr/include/mutex.h:1\n/a/node.cc:7 (discriminator 2)\n\
+                      /a/main.cc:9\n0x20\n??:?\n";
+        assert_eq!(
+            parse_source_lines(output),
+            BTreeMap::from([(0x10, "node.cc:7".to_owned())])
+        );
+    }
 }

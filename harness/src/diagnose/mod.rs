@@ -13,6 +13,7 @@ mod stack_trace;
 mod stop_reason;
 mod test_output;
 
+pub(crate) use location::parse_source_lines;
 pub(crate) use sanitizers::SanitizerParser;
 pub(crate) use stack_dump::parse_stack_dump;
 pub use stack_trace::{CrashInfo, summarize_exit};

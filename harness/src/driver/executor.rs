@@ -121,6 +121,11 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
         self.engine.awaited_nodes()
     }
 
+    /// Returns the time by which a long stall that starts now must end.
+    pub(super) fn stall_deadline_ns(&self) -> TimeNs {
+        self.engine.stall_deadline_ns()
+    }
+
     /// Returns whether a node is starting.
     pub(super) fn is_starting(&self) -> bool {
         self.engine.is_starting()

@@ -25,6 +25,7 @@
 //! - `lines`: parses and routes the lines that nodes write.
 //! - `nodes`, `admin`, `servers`, `tasks`, `adapters`: the lifecycle of a process in each role.
 //! - `shutdown`: SIGTERM at the end of a run.
+//! - `stalls`: the long stalls of exploration.
 //! - `disks`: the lifecycle of a process whose disk fails.
 
 mod actions;
@@ -50,6 +51,7 @@ mod servers;
 mod service_memory;
 mod services;
 mod shutdown;
+mod stalls;
 mod tasks;
 mod timers;
 
@@ -113,6 +115,8 @@ pub enum Input<'a> {
     Socket(usize, SocketEvent),
     /// A node started a sync that completes at the given time.
     Sync(usize, TimeNs),
+    /// Exploration has suspended a thread of a node for this long.
+    Stall(usize, TimeNs),
     /// The changes that [`Output::LosePower`] undid.
     ChangesLost(usize, Vec<LostChange>),
     /// A disk fault took effect.
@@ -229,6 +233,8 @@ pub struct Engine<'a> {
     setup: Setup,
     /// Whether a program could not be built or did not become ready for the start of the run.
     has_failed_to_start: bool,
+    /// The time at which the last long stall ends.
+    stalled_until_ns: TimeNs,
     nodes: Vec<Node>,
     admin: admin::AdminClient,
     adapters: adapters::Adapters,
@@ -270,6 +276,7 @@ impl<'a> Engine<'a> {
             cx,
             setup: Setup::Ready,
             has_failed_to_start: false,
+            stalled_until_ns: 0,
             admin: admin::AdminClient::new(),
             adapters: adapters::Adapters::new(plan),
             clients: Clients::new(plan, scenario),
@@ -401,6 +408,7 @@ impl<'a> Engine<'a> {
             Input::ChangesLost(node, changes) => nemesis::record_lost_changes(cx, node, &changes),
             Input::DiskFault(node, hit) => self.on_disk_hit(node, hit),
             Input::File(check, contents) => self.final_checks.on_file(cx, nodes, check, &contents),
+            Input::Stall(node, duration_ns) => self.on_stall(node, duration_ns),
             Input::Tick => {}
             Input::Interrupt => {
                 self.cx.flush_events();

@@ -34,6 +34,8 @@ pub(super) struct Node {
     pub(super) incarnation: u32,
     /// The time at which the current process became ready.
     pub(super) ready_ns: TimeNs,
+    /// The sum of the stalls by which the timeout of its start has yet to be postponed.
+    pub(super) timeout_extension_ns: TimeNs,
     /// The time of the first exit since the node was last ready.
     pub(super) failing_since_ns: Option<TimeNs>,
     held: Vec<Message>,
@@ -97,6 +99,7 @@ impl Node {
 
             incarnation: 0,
             ready_ns: 0,
+            timeout_extension_ns: 0,
             failing_since_ns: None,
             held: Vec::new(),
             held_bytes: 0,
@@ -262,6 +265,7 @@ impl Node {
         self.unterminated = None;
         self.last_message = None;
         self.listening.clear();
+        self.timeout_extension_ns = 0;
 
         cx.record_node_event(self.index, NodeEventKind::Starting(self.incarnation));
         cx.outputs.push(Output::Start(self.index));

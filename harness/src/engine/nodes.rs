@@ -189,7 +189,8 @@ impl Engine<'_> {
     /// Checks a process that has computed without a system call for an infinite loop.
     pub(super) fn on_node_computing(&mut self, node: usize, computation: Computation) {
         // The node may be busy-waiting for a message that a fault delays.
-        let may_wait = !computation.is_self_contained && self.nemesis.is_active();
+        let may_wait =
+            !computation.is_self_contained && (self.nemesis.is_active() || self.is_stalled());
         let incarnation = self.nodes[node].incarnation;
         let limit = if may_wait || !self.awaited_nodes()[node] {
             None
@@ -228,6 +229,11 @@ impl Engine<'_> {
         if self.nodes[node].incarnation != incarnation || self.script.is_some() {
             return;
         }
+        let is_extended = self.try_extend_timeout(node);
+        if is_extended {
+            return;
+        }
+
         if let Some(client) = self.cx.client_of(node) {
             self.on_adapter_timeout(client);
             return;

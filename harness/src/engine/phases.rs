@@ -177,6 +177,7 @@ impl Engine<'_> {
                 end_ns: self.cx.now_ns + self.main_phase_ns(),
             }),
             Phase::Main { end_ns } => self.advance_main_phase(end_ns),
+            Phase::Recovery if self.is_stalled() => None,
             Phase::Recovery if self.all_clients_idle() && self.is_startup_complete() => {
                 Some(self.start_recovery_period(0))
             }

@@ -14,6 +14,7 @@ mod traffic;
 mod validate;
 mod variation;
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
@@ -60,6 +61,10 @@ pub struct Plan {
     pub fork: Option<Fork>,
     /// The number of a nearby schedule, which has the same faults and clients, or 0.
     pub variation: u32,
+    /// The only thread switches that exploration makes in a shrunk run, as the length of each in
+    /// nanoseconds by its ID.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub switches: Option<BTreeMap<u64, u64>>,
     /// Whether `grade` made the run. A replay then distrusts the program as `grade` did.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_graded: bool,
@@ -164,6 +169,7 @@ impl Plan {
             omitted_ops: OmittedOps::default(),
             fork: None,
             variation: 0,
+            switches: None,
             is_graded: false,
             auth_tag: None,
         };
@@ -209,6 +215,7 @@ impl Plan {
             omitted_ops: _,
             fork: _,
             variation: _,
+            switches: _,
             // This only restricts.
             is_graded: _,
             // These are only compared.

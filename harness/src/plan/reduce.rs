@@ -102,7 +102,17 @@ impl Plan {
     pub fn with_fair_schedule(&self) -> Self {
         let mut plan = self.clone();
         plan.options.explore = None;
+        plan.switches = None;
         plan
+    }
+
+    /// Returns a copy in which exploration makes only these switches, given as (ID, length).
+    #[must_use]
+    pub fn with_switches(&self, kept: &[(u64, u64)]) -> Self {
+        Self {
+            switches: Some(kept.iter().copied().collect()),
+            ..self.clone()
+        }
     }
 
     /// Returns a copy in which every message has the mean latency.

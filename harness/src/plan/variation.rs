@@ -10,12 +10,17 @@ use super::Plan;
 
 const MAX_START_DELAY_NS: u64 = 200_000;
 
+/// The budget for long stalls in a run without clients, whose timeouts they extend.
+const TEST_STALL_BUDGET_NS: u64 = 15_000_000_000;
+
 impl Plan {
     /// Returns the `n`-th schedule after this one.
     #[must_use]
     pub fn nearby(&self, n: u32) -> Self {
         Self {
             variation: self.variation.wrapping_add(n),
+            // The IDs of switches belong to one schedule.
+            switches: self.switches.clone().filter(|_| n == 0),
             ..self.clone()
         }
     }
@@ -45,6 +50,15 @@ impl Plan {
         }
         let Seed(bits) = self.variation_seed();
         bits % MAX_START_DELAY_NS
+    }
+
+    /// Returns the limit on the sum of exploration's long stalls. Clients keep most of their time.
+    pub(crate) fn stall_budget_ns(&self) -> u64 {
+        if self.layout.clients.is_empty() {
+            TEST_STALL_BUDGET_NS
+        } else {
+            (self.options.time_limit * 1e9) as u64 / 4
+        }
     }
 
     /// Returns the thread scheduling policy for virtual time.

@@ -79,6 +79,8 @@ pub(super) fn select_clock(
     let settings = Settings {
         seed: plan.environment_seed().stream("entropy").next_u64(),
         schedule: plan.thread_schedule(),
+        switches: plan.switches.clone(),
+        stall_budget_ns: plan.stall_budget_ns(),
         stagger_nodes: true,
         simulates_disks: plan.simulates_disks(),
         ..Settings::default()

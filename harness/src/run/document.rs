@@ -3,7 +3,8 @@
 use checker::Verdict;
 use checker::report::CheckResult;
 use results::document::{
-    DeterminismLevel, Evidence, NodeExit, NodeReport, NodeStacks, Stats, TimeMode,
+    DeterminismLevel, Evidence, NodeExit, NodeReport, NodeStacks, Stats, SwitchEvidence,
+    ThreadSwitch, TimeMode,
 };
 use results::run_dir::EvidenceQuery;
 use results::run_dir::RecordingSummary;
@@ -26,6 +27,7 @@ pub(super) struct FinishedRun {
     pub(super) recording: RecordingSummary,
     pub(super) wall_s: f64,
     pub(super) stacks: Option<NodeStacks>,
+    pub(super) switches: Vec<ThreadSwitch>,
     /// The reason why the run stopped early, if it did.
     pub(super) stop_reason: Option<StopReason>,
     pub(super) reproducibility: Reproducibility,
@@ -95,6 +97,7 @@ pub(super) fn write_verdict(
 
     if document.verdict != Verdict::Valid {
         document.evidence.stacks = run.stacks;
+        document.evidence.switches = select_switches(&document, &run.switches);
     }
     if document.time_mode == TimeMode::Real
         && driver::virtual_time::find_hang(&document.checks).is_some()
@@ -106,6 +109,23 @@ pub(super) fn write_verdict(
 
     save_verdict(&mut document, directory);
     document
+}
+
+/// Returns the switches that are nearest to the first anomaly.
+fn select_switches(
+    document: &VerdictDocument,
+    switches: &[ThreadSwitch],
+) -> Option<SwitchEvidence> {
+    let anomaly = document
+        .checks
+        .iter()
+        .find_map(|check| check.anomalies.first())?;
+    let ops: Vec<_> = anomaly
+        .ops
+        .iter()
+        .filter_map(|&index| document.evidence.op(index))
+        .collect();
+    SwitchEvidence::select(switches, &ops)
 }
 
 /// Builds a verdict document from check results. The fields that describe the workload, program and

@@ -301,6 +301,7 @@ async fn execute(
         wall_s: start_time.elapsed().as_secs_f64(),
         stop_reason: cause,
         stacks: probes.stacks.take(),
+        switches: probes.switches.clone(),
         reproducibility: host.reproducibility(plan).with_reasons(level_reasons),
     };
 

@@ -37,8 +37,8 @@ const LAYERS: &[(&str, &str)] = &[
     ),
     (
         "harness/vtime",
-        "aliases capabilities debuggee failure socket command host_time stubs sys memory arch \
-         model image time_slice tracer probe unsupported",
+        "aliases capabilities debuggee failure socket command switch host_time stubs sys memory \
+         arch model image time_slice tracer probe unsupported",
     ),
 ];
 

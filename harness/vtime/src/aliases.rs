@@ -9,6 +9,9 @@ use std::path::{Path, PathBuf};
 
 /// The name of the directory that contains the nodes' working directories.
 pub const NODES_ROOT: &str = "/virtual-nodes";
+/// The name of the directory with the code that exploration loads into interpreters.
+pub const HOOKS_ROOT: &str = "/virtual-hooks";
+
 /// A file in the directory of a node whose name starts with this belongs to the harness. It is not
 /// listed, and no fault affects it.
 pub const HIDDEN_PREFIX: &str = ".splitbrain-";
@@ -102,6 +105,12 @@ impl PathAliases {
         }
     }
 
+    /// Makes `dir` available as [`HOOKS_ROOT`].
+    #[cfg(virtual_time)]
+    pub(crate) fn add_hooks(&mut self, dir: &Path) {
+        self.insert(HOOKS_ROOT.as_ref(), dir, false);
+    }
+
     fn insert(&mut self, visible: &Path, real: &Path, is_two_way: bool) {
         if is_two_way {
             self.to_visible.push(Translation::new(real, visible));
@@ -157,6 +166,7 @@ impl PathAliases {
         let to_text = |path: &[u8]| String::from_utf8_lossy(path).into_owned();
         self.to_real
             .iter()
+            .filter(|translation| translation.from != HOOKS_ROOT.as_bytes())
             .map(|translation| (to_text(&translation.from), to_text(&translation.to)))
             .collect()
     }

@@ -1,5 +1,6 @@
 //! Public types that configure a world, start its processes and report their events.
 
+use std::collections::BTreeMap;
 use std::ffi::CString;
 use std::fmt;
 use std::fs::File;
@@ -20,6 +21,11 @@ pub struct Settings {
     pub seed: u64,
     /// Thread scheduling policy.
     pub schedule: SchedulingPolicy,
+    /// The only switches that exploration may make, as [`crate::Switch::stall_ns`] by
+    /// [`crate::Switch::id`]. With `None`, the seed chooses them.
+    pub switches: Option<BTreeMap<u64, TimeNs>>,
+    /// Limit on the sum of all long stalls. See [`EventKind::Stall`].
+    pub stall_budget_ns: TimeNs,
     /// Number of CPUs reported to programs. They always run on a single CPU.
     pub visible_cpus: u32,
     /// Always polls descriptors by injecting system calls into the tracee, as if `pidfd_getfd` were
@@ -42,6 +48,8 @@ impl Default for Settings {
         Self {
             seed: 0,
             schedule: SchedulingPolicy::Fair,
+            switches: None,
+            stall_budget_ns: 0,
             visible_cpus: 1,
             force_injected_polls: false,
             lookahead_ns: 1_000_000,
@@ -60,7 +68,7 @@ pub enum SchedulingPolicy {
     Explore {
         /// Seed for scheduling decisions.
         seed: u64,
-        /// Forces a yield at one in this many system calls.
+        /// Suspends a thread at one in this many [`crate::SwitchPoint`]s.
         yield_one_in: u32,
     },
 }
@@ -109,6 +117,8 @@ pub enum EventKind {
     Sync(TimeNs),
     /// A disk fault took effect, for the first time since the node started.
     DiskFault(DiskHit),
+    /// Exploration has suspended one of the node's threads for this long, which is 2 ms or more.
+    Stall(TimeNs),
     /// The node's initial process exited. The rest of its process tree is killed.
     Exited(ExitStatus),
 }

@@ -9,6 +9,7 @@
 //!
 //! - `aliases`: the fixed names under which programs see their directories.
 //! - `socket`: the events and commands through which the caller simulates a network.
+//! - `switch`: the record of a thread switch that exploration has forced.
 //! - `sys`: wrappers for ptrace, seccomp, fork and file descriptors.
 //! - `memory`: typed access to a tracee's memory.
 //! - `arch`: architecture-specific code, one directory per architecture.
@@ -28,6 +29,7 @@ mod command;
 mod debuggee;
 mod failure;
 mod socket;
+mod switch;
 
 cfg_if::cfg_if! {
     if #[cfg(virtual_time)] {
@@ -55,7 +57,7 @@ cfg_if::cfg_if! {
     }
 }
 
-pub use aliases::{HIDDEN_PREFIX, NODES_ROOT, PathAliases, relative_to_program};
+pub use aliases::{HIDDEN_PREFIX, HOOKS_ROOT, NODES_ROOT, PathAliases, relative_to_program};
 pub use capabilities::HostCapabilities;
 pub use command::{
     Command, Error, Event, EventKind, ExitStatus, Progress, SchedulingPolicy, Settings, TimeNs,
@@ -66,6 +68,7 @@ pub use model::determinism::{Determinism, Diagnostic, Diagnostics, Impact};
 pub use socket::{
     ConnectError, ConnectionId, Datagram, End, Host, Side, SocketCommand, SocketEvent, Timeouts,
 };
+pub use switch::{Actor, Switch, SwitchPoint};
 
 /// Whether this build supports virtual time. [`probe()`] checks whether the machine allows it.
 pub const IS_SUPPORTED: bool = cfg!(virtual_time);

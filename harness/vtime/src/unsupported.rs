@@ -17,6 +17,7 @@ use crate::debuggee::{Debuggee, Runtime};
 use crate::failure::Failure;
 use crate::model::determinism::{Determinism, Diagnostics};
 use crate::socket::{Host, SocketCommand};
+use crate::switch::Switch;
 
 /// Reports that virtual time is unavailable.
 ///
@@ -65,6 +66,7 @@ impl World {
 
     unreachable_methods! {
         fn stats() -> Stats;
+        fn switches() -> Vec<Switch>;
         fn crashed_node() -> Option<usize>;
         fn has_user_quit() -> bool;
         fn pdb_prompt_count() -> u64;
@@ -84,6 +86,7 @@ impl World {
     unreachable_methods! {
         mut
         fn advance_to(TimeNs);
+        fn allow_long_stalls_until(TimeNs);
         fn focus(usize) -> Option<Debuggee>;
         fn attach_gdb(std::os::unix::net::UnixStream);
         fn break_into_gdb();

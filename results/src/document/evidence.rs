@@ -6,6 +6,8 @@ use checker::EventKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::SwitchEvidence;
+
 /// The operations and messages that the anomalies of a run refer to.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Evidence {
@@ -22,6 +24,9 @@ pub struct Evidence {
     /// The messages of the first node that stopped making progress.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traffic: Option<TrafficSummary>,
+    /// The thread switches that `--explore` forced.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub switches: Option<SwitchEvidence>,
 }
 
 /// The stack traces of one process.

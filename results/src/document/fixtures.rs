@@ -241,6 +241,7 @@ fn evidence() -> Evidence {
     };
     Evidence {
         stacks: None,
+        switches: None,
         traffic: None,
         stderr: None,
         ops: vec![add, read],

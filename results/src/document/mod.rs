@@ -12,6 +12,7 @@ mod multi_run;
 mod sandbox_info;
 mod stats;
 mod suite_check;
+mod switches;
 mod verdict;
 
 pub use blame::{BlameDocument, BlameFinding, BlamePoint, BlameRise};
@@ -32,6 +33,7 @@ pub use stats::{Stats, TrafficCounts};
 pub use suite_check::{
     ItemCoverage, SuiteCheckDocument, UnstableItem, VariantOutcome, VariantResult,
 };
+pub use switches::{SwitchEvidence, ThreadKind, ThreadSwitch};
 pub use verdict::{DeterminismLevel, NodeExit, NodeReport, TimeMode, VerdictDocument};
 
 #[cfg(test)]

@@ -43,6 +43,13 @@ pub enum NodeEventKind {
     Paused,
     /// The node was resumed after a pause.
     Resumed,
+    /// Exploration suspended one thread for so long that checks treat it as a pause.
+    Stalled {
+        /// The length of the stall.
+        duration_ns: u64,
+        /// The nodes whose responses it can delay.
+        nodes: Vec<String>,
+    },
     /// The adapters reported the node as the new leader.
     Leader,
     /// The harness stopped an adapter in order to start a new one.
@@ -99,6 +106,12 @@ impl NodeEvent {
             NodeEventKind::Reported(report) => report.to_string(),
             NodeEventKind::Paused => "paused by the nemesis".to_owned(),
             NodeEventKind::Resumed => "resumed by the nemesis".to_owned(),
+            NodeEventKind::Stalled { duration_ns, .. } => {
+                format!(
+                    "--explore stalled a thread for {} ms",
+                    duration_ns / 1_000_000
+                )
+            }
             NodeEventKind::Leader => "became the leader".to_owned(),
             NodeEventKind::Replaced => "the adapter is restarted".to_owned(),
             NodeEventKind::Sigterm => "received SIGTERM".to_owned(),

@@ -51,6 +51,8 @@ pub enum FaultEffect {
     Delay { link_count: usize, delay_ms: u64 },
     /// Messages like the one in the fault's selection are held back on a link (from, to).
     Hold { link: (String, String) },
+    /// Only one thread is paused, by exploration.
+    Stall,
     /// The wall clock is shifted, or all clocks drift.
     Skew(ClockSkew),
     /// The disk fails in this way.
@@ -242,6 +244,7 @@ impl FaultSpec {
                 }
                 _ => "a rare message is held back".to_owned(),
             },
+            FaultEffect::Stall => "one thread, stalled by --explore".to_owned(),
             FaultEffect::Skew(skew) => format!("{skew} on {}", self.describe_targets(&self.nodes)),
             FaultEffect::Disk(mode) => format!("{mode} on {}", self.describe_targets(&self.nodes)),
             FaultEffect::Connections { from, to, effect } => format!("{from} to {to}, {effect}"),

@@ -112,6 +112,17 @@ impl RuleContext {
 
         match kind {
             NodeEventKind::Paused => *pause_ns = Some((self.now_ns, u64::MAX)),
+            NodeEventKind::Stalled { duration_ns, .. } => {
+                let end_ns = self.now_ns.saturating_add(*duration_ns);
+                match pause_ns {
+                    Some((_, last_end_ns))
+                        if self.now_ns.saturating_sub(*last_end_ns) <= MAX_READ_DELAY_NS =>
+                    {
+                        *last_end_ns = end_ns.max(*last_end_ns);
+                    }
+                    _ => *pause_ns = Some((self.now_ns, end_ns)),
+                }
+            }
             NodeEventKind::Resumed => {
                 if let Some((_, end_ns)) = pause_ns {
                     *end_ns = self.now_ns;

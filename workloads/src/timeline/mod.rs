@@ -12,8 +12,10 @@ mod service;
 #[cfg(test)]
 mod tests;
 
-use crate::event::{Event, FaultEvent};
-use crate::fault::FaultSpec;
+use std::collections::BTreeSet;
+
+use crate::event::{Event, FaultEvent, NodeEventKind};
+use crate::fault::{Fault, FaultEffect, FaultSpec};
 use crate::options::RunOptions;
 pub use damage::DiskDamage;
 pub(crate) use damage::DiskUser;
@@ -34,6 +36,8 @@ pub struct FaultTimeline {
     active: Vec<usize>,
     /// The indices of the other faults, in the order of their ends.
     healed: Vec<usize>,
+    /// The end time and the index of each active stall. No event marks its end.
+    stalls: BTreeSet<(u64, usize)>,
     disks: DiskDamage,
 }
 
@@ -49,7 +53,8 @@ pub(crate) struct PermanentFaults {
 /// One occurrence of a fault. Its times count from the start of the run.
 #[derive(Debug)]
 pub(crate) struct FaultWindow {
-    id: usize,
+    /// The index in the plan. A stall has none.
+    id: Option<usize>,
     pub(crate) spec: FaultSpec,
     pub(crate) start_ns: u64,
     /// `None` while the fault is active.
@@ -57,6 +62,11 @@ pub(crate) struct FaultWindow {
 }
 
 impl FaultWindow {
+    /// Returns whether the fault is part of the plan, unlike a stall.
+    pub(crate) fn is_planned(&self) -> bool {
+        self.id.is_some()
+    }
+
     /// Returns whether the fault was active at any time in this closed interval.
     pub(crate) fn overlaps(&self, from_ns: u64, to_ns: u64) -> bool {
         self.start_ns <= to_ns && self.end_ns.is_none_or(|end_ns| end_ns >= from_ns)
@@ -86,18 +96,51 @@ impl FaultTimeline {
     /// Advances the timeline to `event`. Call this before any check sees the event.
     pub(crate) fn on_event(&mut self, event: &Event) {
         self.now_ns = event.time_ns();
+        self.end_stalls();
         self.disks.on_event(event);
         match event {
             Event::Fault(fault) if fault.is_start => self.on_start(fault),
             Event::Fault(fault) => self.on_end(fault),
+            Event::Node(node) => {
+                if let NodeEventKind::Stalled { duration_ns, nodes } = &node.kind {
+                    self.on_stall(*duration_ns, nodes);
+                }
+            }
             _ => {}
+        }
+    }
+
+    fn on_stall(&mut self, duration_ns: u64, nodes: &[String]) {
+        let index = self.windows.len();
+        self.active.push(index);
+        self.stalls
+            .insert((self.now_ns.saturating_add(duration_ns), index));
+        self.windows.push(FaultWindow {
+            id: None,
+            spec: FaultSpec {
+                effect: Some(FaultEffect::Stall),
+                ..FaultSpec::new(Fault::Pause, nodes.to_vec())
+            },
+            start_ns: self.now_ns,
+            end_ns: None,
+        });
+    }
+
+    fn end_stalls(&mut self) {
+        while let Some(&(end_ns, index)) = self.stalls.first()
+            && end_ns < self.now_ns
+        {
+            self.stalls.pop_first();
+            self.active.retain(|&active| active != index);
+            self.windows[index].end_ns = Some(end_ns);
+            self.healed.push(index);
         }
     }
 
     fn on_start(&mut self, fault: &FaultEvent) {
         self.active.push(self.windows.len());
         self.windows.push(FaultWindow {
-            id: fault.id,
+            id: Some(fault.id),
             spec: FaultSpec::clone(&fault.spec),
             start_ns: fault.time_ns,
             end_ns: None,
@@ -108,7 +151,7 @@ impl FaultTimeline {
         let position = self
             .active
             .iter()
-            .position(|&index| self.windows[index].id == fault.id);
+            .position(|&index| self.windows[index].id == Some(fault.id));
         // The start is missing only if a recorded journal was edited.
         let Some(position) = position else { return };
 

@@ -16,7 +16,7 @@ use crate::batch::executor::Executor;
 use crate::driver::virtual_time::Probes;
 use crate::explore::shrink::report::to_json;
 use crate::explore::shrink::{
-    FailureSignature, NoFailureError, OperationCollector, Shrinker, TrialOutcome,
+    FailureSignature, NoFailureError, OperationCollector, RunTrace, Shrinker, TrialOutcome,
 };
 use crate::plan::Plan;
 use crate::program::Program;
@@ -63,12 +63,12 @@ pub(crate) fn shrink(
     };
 
     let outcome = runner.try_candidate(&recorded.plan, "original run", usize::MAX)?;
-    let TrialOutcome::Reproduced(operations) = outcome else {
+    let TrialOutcome::Reproduced(trace) = outcome else {
         runner.executor.check_signal()?;
         return Err(not_reproduced_error(recorded, &runner.target));
     };
 
-    let mut shrinker = Shrinker::new(recorded.plan.clone(), operations).for_failure(&runner.target);
+    let mut shrinker = Shrinker::new(recorded.plan.clone(), trace).for_failure(&runner.target);
     let is_complete = runner.search(&mut shrinker, limits)?;
     let verdict = runner.dirs.finalize(&shrinker)?;
     if let Err(error) = runner.executor.check_signal() {
@@ -76,7 +76,12 @@ pub(crate) fn shrink(
         return Err(error.with_hint(&hint));
     }
 
-    runner.run(shrinker.best(), "verifying", &mut |_| {})?;
+    runner.run(
+        shrinker.best(),
+        "verifying",
+        &mut |_| {},
+        &mut Probes::default(),
+    )?;
     let comparison = compare_runs(
         &RunDir::open(&runner.dirs.best)?,
         &RunDir::open(&runner.dirs.candidate)?,
@@ -147,6 +152,7 @@ impl CandidateRunner<'_> {
         plan: &Plan,
         label: &str,
         on_event: EventCallback<'_>,
+        probes: &mut Probes,
     ) -> Result<VerdictDocument, FatalError> {
         Rerun::new(plan.clone(), self.program).record(
             &RunLocation::Exact(self.dirs.candidate.clone()),
@@ -154,7 +160,7 @@ impl CandidateRunner<'_> {
             label,
             on_event,
             self.executor,
-            &mut Probes::default(),
+            probes,
         )
     }
 
@@ -166,7 +172,13 @@ impl CandidateRunner<'_> {
         max_operations: usize,
     ) -> Result<TrialOutcome, FatalError> {
         let mut issued = OperationCollector::new(plan);
-        let verdict = self.run(plan, label, &mut |event| issued.on_event(event))?;
+        let mut probes = Probes::default();
+        let verdict = self.run(
+            plan,
+            label,
+            &mut |event| issued.on_event(event),
+            &mut probes,
+        )?;
         if verdict.interrupted || !self.target.matches(&verdict.checks) {
             return Ok(TrialOutcome::NotReproduced);
         }
@@ -175,7 +187,15 @@ impl CandidateRunner<'_> {
         if operations.len() <= max_operations {
             move_run(&self.dirs.candidate, &self.dirs.best)?;
         }
-        Ok(TrialOutcome::Reproduced(operations))
+        let switches = probes
+            .switches
+            .iter()
+            .map(|switch| (switch.id, switch.duration))
+            .collect();
+        Ok(TrialOutcome::Reproduced(RunTrace {
+            operations,
+            switches,
+        }))
     }
 
     /// Runs the candidates that the shrinker proposes. Returns `false` if a limit or a signal

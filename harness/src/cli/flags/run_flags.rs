@@ -116,8 +116,9 @@ pub(crate) struct RunFlags {
     #[arg(long, value_name = "MS")]
     init_timeout: Option<u64>,
 
-    /// Randomize thread scheduling to expose races (virtual time only). Threads yield on one in
-    /// every N system calls (N defaults to 8). Each seed produces a different schedule.
+    /// Randomize thread scheduling to expose races (virtual time only). A thread is suspended at
+    /// one in every N locks, system calls and wake-ups (N defaults to 8). Go, C and C++ sources are
+    /// built with the race detector. Each seed produces a different schedule.
     #[arg(long, value_name = "N", num_args = 0..=1, default_missing_value = "8")]
     explore: Option<u32>,
 

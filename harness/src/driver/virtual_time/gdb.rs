@@ -52,6 +52,13 @@ impl VirtualBackend<'_> {
         }
         command.args(["-ex", "target remote | cat <&3 & cat >&3; kill $! 2>&-"]);
 
+        self.confine_tool(node, &mut command)?;
+        command.stderr(OwnedFd::from(theirs));
+        Ok((command, ours))
+    }
+
+    /// Gives a tool that reads the executable of `node` its sandbox, and no input or output.
+    pub(super) fn confine_tool(&self, node: usize, command: &mut Command) -> io::Result<()> {
         // Without `DEBUGINFOD_URLS`, gdb downloads nothing. It warns if there is no `HOME`.
         command
             .env_clear()
@@ -60,14 +67,14 @@ impl VirtualBackend<'_> {
             .env("PATH", "/usr/bin:/bin")
             .stdin(Stdio::null())
             .stdout(Stdio::null())
-            .stderr(OwnedFd::from(theirs));
-        configure_pre_exec(&mut command);
+            .stderr(Stdio::null());
+        configure_pre_exec(command);
 
         let dir = self.work_dir(node);
         if let Some(sandbox) = self.sandboxes[node].for_debugger().create(dir)? {
-            sandbox.wrap_command(&mut command);
+            sandbox.wrap_command(command);
         }
-        Ok((command, ours))
+        Ok(())
     }
 }
 

@@ -9,11 +9,13 @@ pub(crate) mod capture;
 pub(crate) mod debugger;
 mod gdb;
 mod stacks;
+mod switches;
 pub(crate) mod work_dirs;
 
 use std::io;
 
-use results::document::NodeStacks;
+use checker::Verdict;
+use results::document::{NodeStacks, ThreadSwitch};
 use vtime::{Event as WorldEvent, EventKind, Failure, Progress, TimeSlice, World};
 use workloads::Event;
 
@@ -37,6 +39,8 @@ pub(crate) struct Probes {
     pub(crate) is_trial: bool,
     /// The stacks of the first node that crashed or hung.
     pub(crate) stacks: Option<NodeStacks>,
+    /// The switches that exploration made in a run that failed, oldest first.
+    pub(crate) switches: Vec<ThreadSwitch>,
 }
 
 impl Probes {
@@ -94,6 +98,15 @@ pub(crate) async fn run(
         }
     }
 
+    let has_failed = outcome
+        .report
+        .checks
+        .iter()
+        .any(|check| check.verdict() == Verdict::Invalid);
+    if has_failed && !backend.probes.is_trial {
+        backend.probes.switches = backend.describe_switches();
+    }
+
     backend.inspect(TimeNs::MAX);
     let reports = backend.finish(is_graceful);
 
@@ -146,6 +159,10 @@ impl Driver<'_, VirtualBackend<'_>> {
             self.report_starts()?;
             self.inspect(self.now_ns)?;
             self.backend.unmute_all();
+            let stall_deadline_ns = self.stall_deadline_ns();
+            self.backend
+                .world
+                .allow_long_stalls_until(stall_deadline_ns);
             // Routing messages is not disturbed by a signal. Anything else blocks it first.
             self.backend
                 .world
@@ -287,6 +304,7 @@ impl Driver<'_, VirtualBackend<'_>> {
             }
             EventKind::Stderr(_) => unreachable!("`write_log` has taken the event"),
             EventKind::DiskFault(hit) => self.step(Input::DiskFault(node, hit)),
+            EventKind::Stall(duration_ns) => self.step(Input::Stall(node, duration_ns)),
             EventKind::Sync(end_ns) => self.step(Input::Sync(node, end_ns)),
             EventKind::Exited(exit) => {
                 if let Some(partial) = self.backend.take_partial_line(node) {

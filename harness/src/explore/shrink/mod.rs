@@ -32,11 +32,20 @@ use strum::VariantArray;
 /// Identifies an operation of the main phase by (client index, operation number).
 pub type OperationId = (usize, u64);
 
+/// The parts of a run that its plan does not list.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct RunTrace {
+    /// The operations that were issued in the main phase.
+    pub operations: Vec<OperationId>,
+    /// The thread switches of exploration, as (ID, length in nanoseconds).
+    pub switches: Vec<(u64, u64)>,
+}
+
 /// The outcome of running a candidate plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TrialOutcome {
-    /// The failure was reproduced. Contains the operations that were issued in the main phase.
-    Reproduced(Vec<OperationId>),
+    /// The failure was reproduced.
+    Reproduced(RunTrace),
     /// The failure was not reproduced.
     NotReproduced,
 }
@@ -58,10 +67,9 @@ pub struct StepSummary {
 #[derive(Debug)]
 pub struct Shrinker {
     original: Plan,
-    /// The number of operations that the run of the original plan issued.
-    original_operation_count: usize,
+    original_trace: RunTrace,
     best: Plan,
-    operations: Vec<OperationId>,
+    trace: RunTrace,
     /// Hashes of the plans that did not reproduce the failure.
     passed: BTreeSet<[u8; 32]>,
     /// Number of runs so far, by step.
@@ -72,14 +80,14 @@ pub struct Shrinker {
 }
 
 impl Shrinker {
-    /// Creates a shrinker from a failing plan and the operations that its run issued.
+    /// Creates a shrinker from a failing plan and the trace of its run.
     #[must_use]
-    pub fn new(plan: Plan, operations: Vec<OperationId>) -> Self {
+    pub fn new(plan: Plan, trace: RunTrace) -> Self {
         Self {
             original: plan.clone(),
-            original_operation_count: operations.len(),
+            original_trace: trace.clone(),
             best: plan,
-            operations,
+            trace,
             passed: BTreeSet::new(),
             runs: [0; ShrinkStep::VARIANTS.len()],
             is_cancelled: false,
@@ -104,8 +112,8 @@ impl Shrinker {
             let before = self.best.clone();
             for (step_index, step) in ShrinkStep::VARIANTS.iter().enumerate() {
                 let best = self.best.clone();
-                let operations = self.operations.clone();
-                step.reduce(&best, &operations, &mut |edit| {
+                let trace = self.trace.clone();
+                step.reduce(&best, &trace, &mut |edit| {
                     self.try_candidate(edit(&self.best), step_index, &mut run)
                 });
             }
@@ -144,13 +152,17 @@ impl Shrinker {
 
         match outcome {
             // With fewer faults, fewer requests time out, and the clients get further.
-            TrialOutcome::Reproduced(operations) if operations.len() > self.max_operations() => {
+            TrialOutcome::Reproduced(trace) if trace.operations.len() > self.max_operations() => {
                 self.passed.insert(plan_hash(&plan));
-                self.try_candidate(plan.with_operations(&self.operations), step_index, run)
+                self.try_candidate(
+                    plan.with_operations(&self.trace.operations),
+                    step_index,
+                    run,
+                )
             }
-            TrialOutcome::Reproduced(operations) => {
+            TrialOutcome::Reproduced(trace) => {
                 self.best = plan;
-                self.operations = operations;
+                self.trace = trace;
                 true
             }
             TrialOutcome::NotReproduced => {
@@ -163,7 +175,7 @@ impl Shrinker {
     /// Returns the number of operations above which a failing candidate is not an improvement.
     #[must_use]
     pub fn max_operations(&self) -> usize {
-        self.original_operation_count
+        self.original_trace.operations.len()
     }
 
     /// Returns the smallest failing plan found so far.
@@ -181,8 +193,8 @@ impl Shrinker {
     /// Returns the sizes of the original plan and of the smallest plan found so far.
     #[must_use]
     pub fn sizes(&self) -> (PlanSize, PlanSize) {
-        let original = PlanSize::new(&self.original, self.original_operation_count);
-        let smallest = PlanSize::new(&self.best, self.operations.len());
+        let original = PlanSize::new(&self.original, self.original_trace.operations.len());
+        let smallest = PlanSize::new(&self.best, self.trace.operations.len());
         (original, smallest)
     }
 
@@ -196,8 +208,8 @@ impl Shrinker {
             .filter(|(_, runs)| *runs > 0)
             .map(|(step, runs)| StepSummary {
                 step: step.into(),
-                from: step.format_size(&self.original, self.original_operation_count),
-                to: step.format_size(&self.best, self.operations.len()),
+                from: step.format_size(&self.original, &self.original_trace),
+                to: step.format_size(&self.best, &self.trace),
                 runs,
             })
             .collect()

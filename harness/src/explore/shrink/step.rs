@@ -5,7 +5,7 @@ use strum::{IntoStaticStr, VariantArray};
 use workloads::options::Liveness;
 use workloads::resolve_scenario;
 
-use super::OperationId;
+use super::RunTrace;
 use super::size::PlanSize;
 use crate::plan::Plan;
 
@@ -25,14 +25,14 @@ pub(super) enum ShrinkStep {
     #[strum(serialize = "fault duration")]
     FaultDurations,
     Network,
-    #[strum(serialize = "thread schedule")]
+    #[strum(serialize = "thread switches")]
     Schedule,
 }
 
 impl ShrinkStep {
     /// Formats the size of this step's part of `plan`.
-    pub(super) fn format_size(self, plan: &Plan, operations: usize) -> String {
-        let size = PlanSize::new(plan, operations);
+    pub(super) fn format_size(self, plan: &Plan, trace: &RunTrace) -> String {
+        let size = PlanSize::new(plan, trace.operations.len());
         match self {
             Self::Faults => size.faults.to_string(),
             Self::Nodes => size.nodes.to_string(),
@@ -41,8 +41,8 @@ impl ShrinkStep {
             Self::FaultDurations => super::size::format_fault_duration(plan),
             Self::Network => super::size::describe_network(plan),
             Self::Schedule => match plan.options.explore {
-                Some(one_in) => format!("explored, 1 in {one_in}"),
-                None => "fair".to_owned(),
+                Some(_) => trace.switches.len().to_string(),
+                None => "fair schedule".to_owned(),
             },
         }
     }
@@ -69,7 +69,7 @@ type TryEdit<'a> = &'a mut dyn FnMut(&dyn Fn(&Plan) -> Plan) -> bool;
 
 impl ShrinkStep {
     /// Minimizes this step's part of the plan, testing each candidate with `fails`.
-    pub(super) fn reduce(self, plan: &Plan, operations: &[OperationId], fails: TryEdit<'_>) {
+    pub(super) fn reduce(self, plan: &Plan, trace: &RunTrace, fails: TryEdit<'_>) {
         match self {
             Self::Faults => shrink_list(&plan.faults, |faults| {
                 fails(&|plan| plan.with_faults(faults.to_vec()))
@@ -84,7 +84,7 @@ impl ShrinkStep {
                     fails(&|plan| plan.with_time_limit_ms(limit_ms))
                 });
             }
-            Self::Operations => shrink_list(operations, |operations| {
+            Self::Operations => shrink_list(&trace.operations, |operations| {
                 fails(&|plan| plan.with_operations(operations))
             }),
             Self::FaultDurations => {
@@ -100,7 +100,12 @@ impl ShrinkStep {
                 }
             }
             Self::Schedule => {
-                fails(&Plan::with_fair_schedule);
+                let is_fair = fails(&Plan::with_fair_schedule);
+                if !is_fair {
+                    shrink_list(&trace.switches, |switches| {
+                        fails(&|plan| plan.with_switches(switches))
+                    });
+                }
             }
         }
     }

@@ -71,11 +71,11 @@ fn plan(seed: u64) -> Plan {
 }
 
 fn shrink(plan: &Plan, oracle: &FailureOracle) -> Shrinker {
-    let mut shrinker = Shrinker::new(plan.clone(), issued_operations(plan));
+    let mut shrinker = Shrinker::new(plan.clone(), trace(issued_operations(plan)));
     let is_complete = shrinker.shrink(|candidate, state| {
         assert!(state.run_count() < 2000, "shrinking does not terminate");
         Some(if oracle.fails(candidate) {
-            TrialOutcome::Reproduced(issued_operations(candidate))
+            TrialOutcome::Reproduced(trace(issued_operations(candidate)))
         } else {
             TrialOutcome::NotReproduced
         })
@@ -144,13 +144,13 @@ fn removing_faults_never_adds_operations() {
     };
 
     let plan = plan(7);
-    let mut shrinker = Shrinker::new(plan.clone(), issued(&plan));
+    let mut shrinker = Shrinker::new(plan.clone(), trace(issued(&plan)));
     shrinker.shrink(|candidate, state| {
         assert!(issued(state.best()).len() <= issued(&plan).len());
         if candidate.options.time_limit < 20.0 || candidate.layout.ids.len() < 5 {
             Some(TrialOutcome::NotReproduced)
         } else {
-            Some(TrialOutcome::Reproduced(issued(candidate)))
+            Some(TrialOutcome::Reproduced(trace(issued(candidate))))
         }
     });
     assert_eq!(shrinker.best().faults.len(), 0);
@@ -232,11 +232,11 @@ fn no_retry_bug_shrinks_to_one_fault_and_one_operation() {
 
     let (operations, checks) = attempt(&plan);
     let target = FailureSignature::from_checks(&checks).expect("a lost element");
-    let mut shrinker = Shrinker::new(plan, operations);
+    let mut shrinker = Shrinker::new(plan, trace(operations));
     shrinker.shrink(|candidate, _| {
         let (operations, checks) = attempt(candidate);
         Some(if target.matches(&checks) {
-            TrialOutcome::Reproduced(operations)
+            TrialOutcome::Reproduced(trace(operations))
         } else {
             TrialOutcome::NotReproduced
         })
@@ -256,4 +256,11 @@ fn no_retry_bug_shrinks_to_one_fault_and_one_operation() {
         target.matches(&checks),
         "the smallest plan should reproduce the failure"
     );
+}
+
+fn trace(operations: Vec<OperationId>) -> RunTrace {
+    RunTrace {
+        operations,
+        switches: Vec::new(),
+    }
 }

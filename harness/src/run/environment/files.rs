@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use results::document::{EnvironmentDocument, FileRole, ProgramFile};
 use results::run_dir::PROGRAMS_DIR;
-use vtime::{NODES_ROOT, World, relative_to_program};
+use vtime::{HOOKS_ROOT, NODES_ROOT, World, relative_to_program};
 use workloads::Scenario;
 
 use crate::driver::RunSpec;
@@ -24,7 +24,7 @@ const MAX_INTERPRETERS: usize = 5;
 /// The directories of a project whose files are installed or generated.
 const PACKAGE_DIRS: [&str; 4] = ["site-packages", "node_modules", "__pycache__", OUTPUT_DIR];
 /// The directories whose files are created by the run or by the kernel.
-const GENERATED_DIRS: [&str; 3] = [NODES_ROOT, "/proc", "/sys"];
+const GENERATED_DIRS: [&str; 4] = [NODES_ROOT, HOOKS_ROOT, "/proc", "/sys"];
 /// The length of a fingerprint, in hexadecimal digits.
 const FINGERPRINT_DIGITS: usize = 12;
 

@@ -13,6 +13,7 @@
 //! | [`sites`] | system calls handled in the tracee, and patches for their call sites |
 //! | [`hide_cpu_entropy`], [`HIDDEN_HWCAPS`] | hide the CPU's counter and RNG after exec |
 //! | [`InstructionEmulator`] | emulation of the trapped instructions |
+//! | [`exploration`] | decodes instructions and preempts goroutines, where that is supported |
 //! | [`tracer_traps`] | trap settings of the tracer itself, which make stops cheaper |
 //! | [`cpuinfo`] | an entry of `/proc/cpuinfo` |
 //! | `processor.h` | definitions for the conformance test programs |
@@ -34,7 +35,8 @@ pub(crate) use this::instructions::{HIDDEN_HWCAPS, InstructionEmulator, hide_cpu
 pub(crate) use this::registers::Registers;
 pub(crate) use this::{
     AUDIT_ARCH, BREAKPOINT, BREAKPOINT_CODE, BREAKPOINT_PC_OFFSET, CHILD_TID_ARG, CODE_ALIGNMENT,
-    GdbArch, IS_CODE_COHERENT, SYSCALL_INSTRUCTION, cpuinfo, legacy, page, sites, tracer_traps,
+    GdbArch, IS_CODE_COHERENT, SYSCALL_INSTRUCTION, cpuinfo, exploration, legacy, page, sites,
+    tracer_traps,
 };
 
 use crate::sys::trace::{Tid, poke, ptrace, write_memory};
@@ -48,6 +50,21 @@ pub(crate) struct SitePatch {
     pub(crate) code: [u8; 8],
     /// The trampoline, or `None` if the patch jumps to another site in the same function.
     pub(crate) trampoline: Option<Vec<u8>>,
+}
+
+/// An instruction that may synchronize threads.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(
+    target_arch = "aarch64",
+    expect(dead_code, reason = "it has no decoder")
+)]
+pub(crate) enum Operation {
+    /// An atomic read-modify-write.
+    Atomic,
+    /// A call or a tail call of this address.
+    Call(u64),
+    /// A call or a tail call through the pointer at this address.
+    CallThrough(u64),
 }
 
 /// Returns the registers of a stopped tracee, or `None` if it has been killed.

@@ -8,4 +8,5 @@
 pub(crate) mod page;
 pub(crate) mod sites;
 pub(crate) mod stack;
+pub(crate) mod sync_sites;
 pub(crate) mod vdso;

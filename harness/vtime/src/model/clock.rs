@@ -95,8 +95,7 @@ pub(crate) struct NodeClock {
     since_ns: TimeNs,
     /// Monotonic clock reading at `since_ns`.
     monotonic_base_ns: u64,
-    /// Permanent offset of both the wall and the monotonic clock. Changing the skew does not affect
-    /// it.
+    /// Permanent offset of the wall clock. Changing the skew does not affect it.
     offset_ns: u64,
 }
 
@@ -116,6 +115,11 @@ impl NodeClock {
             monotonic_base_ns: MONOTONIC_START_NS + offset_ns,
             offset_ns,
         }
+    }
+
+    /// Moves the wall clock ahead for good.
+    pub(crate) fn shift_wall_clock(&mut self, ns: u64) {
+        self.offset_ns += ns;
     }
 
     /// Applies `skew` from `now_ns` on. Only the wall clock jumps: it is reset to the correct time

@@ -18,4 +18,6 @@ pub(crate) mod runtimes;
 pub(crate) mod scheduler;
 pub(crate) mod signals;
 pub(crate) mod stagger;
+pub(crate) mod stall_lengths;
+pub(crate) mod switch_log;
 pub(crate) mod timers;

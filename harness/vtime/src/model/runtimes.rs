@@ -38,6 +38,22 @@ pub(crate) fn from_name(program: &Path) -> Runtime {
     }
 }
 
+/// Makes `dir` the first entry of `PYTHONPATH` in a list of `NAME=value` entries.
+pub(crate) fn prepend_python_path(env: &mut Vec<Vec<u8>>, dir: &[u8]) {
+    const NAME: &[u8] = b"PYTHONPATH=";
+
+    let mut variable = [NAME, dir].concat();
+    if let Some(index) = env.iter().position(|entry| entry.starts_with(NAME)) {
+        let old = env.remove(index);
+        // An empty entry would stand for the working directory.
+        if old != NAME {
+            variable.push(b':');
+            variable.extend(&old[NAME.len()..]);
+        }
+    }
+    env.push(variable);
+}
+
 /// Returns whether `program` is the executable of a Node.js installation.
 fn is_installed_nodejs(program: &Path) -> bool {
     let dirs = ["../include/node", "../lib/node_modules", "../share/nodejs"];

@@ -9,8 +9,11 @@ use std::collections::{BTreeMap, VecDeque};
 use super::entropy::stable_hash;
 use crate::command::SchedulingPolicy as Policy;
 
-/// The kind of event for joining the run queue. The other kinds are system call numbers.
+/// The kind of event for joining the run queue. The other kinds identify switch points.
 const ENQUEUE_EVENT: u64 = u64::MAX;
+
+/// The number of distinct events after which a node without input starts counting again.
+const MAX_COUNTED_EVENTS: usize = 1 << 16;
 
 /// An identity of a thread that is the same in every run.
 #[derive(Clone, Copy)]
@@ -108,18 +111,16 @@ impl<T: Copy + PartialEq> Scheduler<T> {
         self.ready.iter().any(|entry| predicate(entry.thread))
     }
 
-    /// Decides whether a thread yields after the system call `number`, which may have a `path`.
-    pub(crate) fn draw_yield(&mut self, name: ThreadName, number: i64, path: &[u8]) -> bool {
-        let Policy::Explore { yield_one_in, .. } = self.policy else {
-            return false;
-        };
-        let one_in = u64::from(yield_one_in.max(1));
-        let hash = self.draw(name, number.cast_unsigned(), path);
-        hash.is_some_and(|hash| hash.is_multiple_of(one_in))
+    /// Returns whether the thread is suspended at the event whose identity has this hash.
+    pub(crate) fn is_switch(&self, hash: u64) -> bool {
+        match self.policy {
+            Policy::Fair => false,
+            Policy::Explore { yield_one_in, .. } => hash.is_multiple_of(yield_one_in.max(1).into()),
+        }
     }
 
     /// Counts an event and returns the hash of its identity, or `None` under the fair policy.
-    fn draw(&mut self, name: ThreadName, kind: u64, detail: &[u8]) -> Option<u64> {
+    pub(crate) fn draw(&mut self, name: ThreadName, kind: u64, detail: &[u8]) -> Option<u64> {
         let Policy::Explore { seed, .. } = self.policy else {
             return None;
         };
@@ -127,6 +128,10 @@ impl<T: Copy + PartialEq> Scheduler<T> {
         let events = self.events.entry(name.node).or_default();
         let identity = [seed, events.input_count, name.virtual_tid as u64, kind];
         let event = stable_hash(&identity, detail);
+        if events.counts.len() >= MAX_COUNTED_EVENTS {
+            events.input_count += 1;
+            events.counts.clear();
+        }
         let count = events.counts.entry(event).or_default();
         *count += 1;
         Some(stable_hash(&[event, *count], b""))
@@ -180,10 +185,10 @@ mod tests {
             let mut yield_steps = Vec::new();
             for step in 0..100 {
                 for _ in 0..extra_calls {
-                    scheduler.draw_yield(name(1), 4, b"log");
+                    scheduler.draw(name(1), 4, b"log");
                 }
-                let must_yield = scheduler.draw_yield(name(1), 4, b"state");
-                if must_yield {
+                let hash = scheduler.draw(name(1), 4, b"state").unwrap();
+                if scheduler.is_switch(hash) {
                     yield_steps.push(step);
                 }
             }

@@ -28,6 +28,12 @@ pub(crate) fn clock_offset_ns(seed: u64, node: usize) -> u64 {
     (first_offset_ns + node as u64 * OFFSET_STRIDE_NS) % RESOLUTION_NS
 }
 
+/// Returns the fraction of a second at which all wall clocks start under exploration. It is a
+/// multiple of [`RESOLUTION_NS`], like the start of the world.
+pub(crate) fn wall_clock_fraction_ns(seed: u64) -> u64 {
+    sample(seed, 0, 0) % (1_000_000_000 / RESOLUTION_NS) * RESOLUTION_NS
+}
+
 /// Samples from an entropy stream that no process uses.
 fn sample(seed: u64, node: usize, start: u32) -> u64 {
     let mut bytes = [0; 8];

@@ -1,6 +1,7 @@
 //! Prepares a program's memory between `execve` and its first instruction.
 
 use super::World;
+use super::instrumentation::Instrumentation;
 use super::state::{GoRuntime, PatchState, ThreadId};
 use crate::arch::page::{ADDRESS, encode_vdso_redirect};
 use crate::arch::{self, HIDDEN_HWCAPS, Registers};
@@ -22,6 +23,7 @@ impl World {
         process.page = None;
         process.sites = PatchState::default();
         process.go_runtime = GoRuntime::Unknown;
+        process.instrumentation = Instrumentation::None;
 
         // System calls can be injected only after `execve` has returned.
         if !step_to_syscall_stop(tid) {
@@ -47,6 +49,11 @@ impl World {
             );
             return;
         };
+        if self.is_exploring()
+            && let Some(entry) = auxiliary_value(&stack, libc::AT_ENTRY)
+        {
+            self.thread_process_mut(id).instrumentation = Instrumentation::Pending { entry };
+        }
         self.virtualize_vdso_and_cpu(id, &registers, &mut stack);
         self.virtualize_stack(id, &mut stack);
 
@@ -126,6 +133,9 @@ impl World {
         let after_name = stack.args.len().min(1);
         stack.args.splice(after_name..after_name, added);
         if runtimes::from_name(&program) == Runtime::Python {
+            if self.is_exploring() {
+                self.add_python_hook(&mut stack.env);
+            }
             self.debugger
                 .add_pdb_hook(&mut self.files.stubs, &mut stack.env);
         }

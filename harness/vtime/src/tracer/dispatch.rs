@@ -6,7 +6,7 @@ use super::syscalls::SyscallAction;
 use super::watchdog::StallSamples;
 use super::{World, sites, syscalls};
 use crate::arch::{self, tracer_traps};
-use crate::command::{SchedulingPolicy, TimeNs};
+use crate::command::TimeNs;
 use crate::memory::TraceeMemory;
 use crate::model::burst::Burst;
 use crate::model::clock::add_timer_slack;
@@ -28,6 +28,13 @@ impl World {
             "only one thread runs at a time"
         );
         debug_assert_eq!(self.thread(id).state, ThreadState::Ready);
+        if self.is_exploring() {
+            let is_delayed = self.try_delay_wakeup(id);
+            if is_delayed {
+                return;
+            }
+        }
+
         self.stats.time_slices += 1;
         self.thread_mut(id).last_slice = self.stats.time_slices;
         self.mark_active(id);
@@ -74,6 +81,9 @@ impl World {
 
     /// Dispatches a ptrace stop of the running thread.
     pub(super) fn on_stop(&mut self, id: ThreadId, stop: Stop) {
+        if stop == Stop::Signal(libc::SIGTRAP) && self.on_breakpoint(id).is_some() {
+            return;
+        }
         if stop == Stop::Signal(libc::SIGTRAP) && self.debugger.on_trap(&self.tasks, id).is_some() {
             self.resume_thread(id);
             return;
@@ -110,6 +120,10 @@ impl World {
             thread.pass_next_syscall = false;
             self.pass_to_kernel(id);
         } else {
+            let tid = thread.tid;
+            if let Some(breakpoints) = self.breakpoints(id) {
+                breakpoints.on_syscall(tid);
+            }
             sites::maybe_patch_call_site(self, id);
             self.handle_syscall(id, false);
         }
@@ -166,6 +180,10 @@ impl World {
                     self.make_ready(id, ResumeAction::Continue);
                 }
             }
+            SyscallAction::Stall(stall_ns) => {
+                self.set_result(id, 0);
+                self.stall(id, stall_ns);
+            }
             SyscallAction::ExitThread => self.exit_thread(id),
             SyscallAction::ExitProcess => self.exit_process(id, 0),
         }
@@ -193,6 +211,7 @@ impl World {
             thread.wake_yields = 0;
         }
         thread.blocked_at_ns = Some(now_ns);
+        thread.blocked_in = thread.registers.syscall_number();
 
         if !is_retry && wait != WaitReason::Disk {
             deadline_ns = deadline_ns.map(add_timer_slack);
@@ -253,34 +272,38 @@ impl World {
         if self.debugger.hold_time_for_pdb(&mut self.tasks, id) {
             return;
         }
+        let is_slice_over = self.count_busy_syscall(id);
+        if !is_slice_over && self.is_exploring() && self.has_contender(id) && !self.is_logging(id) {
+            let number = self.thread(id).registers.syscall_number();
+            self.thread_mut(id).must_yield = self.draw_yield(id, number, path);
+        }
+    }
+
+    /// Counts a system call, and returns whether it ends the time slice of a busy thread.
+    pub(super) fn count_busy_syscall(&mut self, id: ThreadId) -> bool {
         let thread = self.thread_mut(id);
-        let number = thread.registers.syscall_number();
         thread.burst.calls += 1;
-        if number == libc::SYS_futex {
+        if thread.registers.syscall_number() == libc::SYS_futex {
             thread.burst.futex_calls += 1;
         }
+        let Some(cost_ns) = thread.burst.end_slice() else {
+            return false;
+        };
 
-        if let Some(cost_ns) = thread.burst.end_slice() {
-            thread.wake_yields = MAX_WAKE_YIELDS;
-            thread.must_yield = true;
-            self.charge_time(id, cost_ns);
-            // The thread may have unblocked another one. Blocked threads are normally checked when
-            // the run queue is empty, but a busy thread can prevent that indefinitely.
-            self.scheduler.request_wakeup_check();
-        } else if self.settings.schedule != SchedulingPolicy::Fair
-            && self.has_contender(id)
-            && !self.is_logging(id)
-        {
-            let name = self.tasks.thread_name(id);
-            self.thread_mut(id).must_yield = self.scheduler.draw_yield(name, number, path);
-        }
+        thread.wake_yields = MAX_WAKE_YIELDS;
+        thread.must_yield = true;
+        self.charge_time(id, cost_ns);
+        // The thread may have unblocked another one. Blocked threads are normally checked when the
+        // run queue is empty, but a busy thread can prevent that indefinitely.
+        self.scheduler.request_wakeup_check();
+        true
     }
 
     pub(super) fn filter_features(&self) -> syscalls::Features {
         syscalls::Features {
             has_hosts: self.network.has_hosts(),
             has_disks: self.settings.simulates_disks,
-            explores: self.settings.schedule != SchedulingPolicy::Fair,
+            explores: self.is_exploring(),
         }
     }
 

@@ -38,6 +38,7 @@ impl World {
             if flags & CLONE_FILES == 0 {
                 self.tasks.process_mut(parent_process).needs_injected_polls = true;
             }
+            self.instrument(parent);
             parent_process
         } else {
             if flags & CLONE_VM != 0 && !is_vfork {
@@ -276,7 +277,7 @@ impl World {
             TimerKey::TimerFd(owner, _) | TimerKey::Alarm(owner) | TimerKey::Posix(owner, _) => {
                 *owner != id
             }
-            TimerKey::Thread(_) => true,
+            TimerKey::Thread(_) | TimerKey::Stall(_) => true,
         });
         let process = self.tasks.process_mut(id);
         tracing::debug!(node = process.node, pid = process.tid, %exit, "process exited");
@@ -345,6 +346,7 @@ impl World {
 
     fn remove_thread(&mut self, id: ThreadId) {
         self.timers.clear(TimerKey::Thread(id));
+        self.timers.clear(TimerKey::Stall(id));
         self.futexes.cancel(id);
         self.scheduler.remove(id);
         self.tasks.remove_thread(id);

@@ -20,6 +20,7 @@
 //! - `registration`: the records of new processes and threads.
 //! - `after_exec`: the initial stack, the clock page and the CPU features of a new program.
 //! - `waits`: parking and waking threads.
+//! - `exploration`, `instrumentation`: seeded switches between threads, and their breakpoints.
 //! - `time`: the global clock, per-process clocks and timers.
 //! - `signals`: signal delivery and its effect on blocked threads.
 //! - `network_actions`: the effects of the network on nodes and threads.
@@ -42,12 +43,14 @@ mod debug;
 mod disk;
 mod dispatch;
 mod executables;
+mod exploration;
 mod failures;
 mod fields;
 mod files;
 mod go_runtime;
 mod inject;
 mod inspection;
+mod instrumentation;
 mod lifecycle;
 mod machine;
 mod mappings;
@@ -77,6 +80,7 @@ use crate::model::scheduler::Scheduler;
 use crate::model::timers::TimerQueue;
 use debug::Debugger;
 use disk::{Disks, TrackedDisk};
+use exploration::Explorer;
 use failures::Failures;
 use files::FileView;
 use machine::Machine;
@@ -99,6 +103,7 @@ pub struct World {
     nodes: Nodes,
     pub(crate) tasks: Tasks,
     scheduler: Scheduler<ThreadId>,
+    explorer: Explorer,
     futexes: FutexTable<ThreadId>,
     timers: TimerQueue<TimerKey>,
     files: FileView,
@@ -140,6 +145,7 @@ impl World {
             nodes: Nodes::new(nodes, &settings),
             tasks: Tasks::new(nodes),
             scheduler: Scheduler::new(settings.schedule),
+            explorer: Explorer::new(&settings),
             futexes: FutexTable::default(),
             timers: TimerQueue::default(),
             files: FileView::new(),

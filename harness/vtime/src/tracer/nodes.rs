@@ -9,10 +9,12 @@ use std::os::unix::fs::MetadataExt;
 use bytes::BytesMut;
 
 use super::state::Node;
-use crate::command::{Settings, TimeNs};
+use crate::command::{SchedulingPolicy, Settings, TimeNs};
 use crate::model::clock::NodeClock;
 use crate::model::footprint::{ENTRY_BYTES, Footprint, total_bytes};
-use crate::model::stagger::{START_GAP_NS, clock_offset_ns, start_jitter_ns};
+use crate::model::stagger::{
+    START_GAP_NS, clock_offset_ns, start_jitter_ns, wall_clock_fraction_ns,
+};
 
 /// Limit on the output that is buffered while waiting for a node to block.
 pub(super) const MAX_BUFFERED_OUTPUT_BYTES: usize = 4 << 20;
@@ -53,6 +55,9 @@ impl Nodes {
             let mut node = Node::default();
             if settings.stagger_nodes {
                 node.clock = NodeClock::with_offset(clock_offset_ns(settings.seed, index));
+            }
+            if let SchedulingPolicy::Explore { seed, .. } = settings.schedule {
+                node.clock.shift_wall_clock(wall_clock_fraction_ns(seed));
             }
             nodes.push(node);
         }

@@ -53,6 +53,9 @@ impl World {
             page_calls: 0,
             listings: BTreeMap::new(),
             go_runtime: GoRuntime::Unknown,
+            instrumentation: parent_process
+                .map(|parent| parent.instrumentation.fork())
+                .unwrap_or_default(),
             entropy,
             signal_actions: parent_process.map_or_else(SignalActions::default, |parent| {
                 parent.signal_actions.clone()
@@ -104,6 +107,9 @@ impl World {
             burst: Burst::default(),
             last_slice: 0,
             blocked_at_ns: None,
+            blocked_in: 0,
+            was_stalled: false,
+            python_switch: None,
             must_yield: false,
             last_attempt_slice: None,
         };

@@ -104,6 +104,9 @@ impl World {
                     kind,
                 });
             };
+            for stall_ns in node.long_stalls_ns.drain(..) {
+                emit(EventKind::Stall(stall_ns));
+            }
             for hit in self.disks.drain_hits(index) {
                 emit(EventKind::DiskFault(hit));
             }

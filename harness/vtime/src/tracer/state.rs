@@ -8,6 +8,7 @@ use std::rc::Rc;
 
 use bytes::BytesMut;
 
+use super::instrumentation::Instrumentation;
 use crate::arch::Registers;
 use crate::command::{ExitStatus, TimeNs};
 use crate::image::page::PageState;
@@ -17,6 +18,7 @@ use crate::model::entropy::Entropy;
 use crate::model::go_monitor::GoMonitor;
 use crate::model::poll_backoff::PollBackoff;
 use crate::model::signals::{SignalActions, ThreadSignals};
+use crate::model::switch_log::SwitchIndex;
 use crate::model::timers::TimerQueue;
 use crate::sys::trace::Tid;
 
@@ -88,6 +90,12 @@ pub(crate) struct Thread {
     pub(crate) last_slice: u64,
     /// The global time at which the thread blocked, until it runs again.
     pub(crate) blocked_at_ns: Option<TimeNs>,
+    /// The number of the system call in which it last blocked.
+    pub(crate) blocked_in: i64,
+    /// Whether exploration has stalled the thread since it last ran.
+    pub(crate) was_stalled: bool,
+    /// The latest switch that the hook in Python has made in this thread.
+    pub(crate) python_switch: Option<SwitchIndex>,
     /// Whether the time slice ends when the current system call returns.
     pub(crate) must_yield: bool,
     /// The global time slice count when the thread was last parked to retry a blocked call.
@@ -246,6 +254,7 @@ pub(crate) struct Process {
     pub(crate) listings: BTreeMap<i32, Vec<Vec<u8>>>,
     pub(crate) sites: PatchState,
     pub(crate) go_runtime: GoRuntime,
+    pub(crate) instrumentation: Instrumentation,
     pub(crate) entropy: Entropy,
     pub(crate) signal_actions: SignalActions,
     pub(crate) poll_backoff: PollBackoff,
@@ -322,6 +331,8 @@ pub(crate) struct IpcObject {
 pub(crate) enum TimerKey {
     /// The deadline of a parked thread.
     Thread(ThreadId),
+    /// The end of a stall, during which a runnable thread is not in the run queue.
+    Stall(ThreadId),
     /// A timerfd, identified by its process and file descriptor number.
     TimerFd(ProcessId, i32),
     /// The timer shared by `setitimer` and `alarm`.
@@ -364,6 +375,8 @@ pub(crate) struct Node {
     pub(crate) stdout_buffer: BytesMut,
     pub(crate) stderr_buffer: BytesMut,
     pub(crate) paused: bool,
+    /// The lengths of the long stalls that have not been reported yet.
+    pub(crate) long_stalls_ns: Vec<TimeNs>,
     pub(crate) clock: NodeClock,
     /// The latest deadline that a wait or a timer has given as a reading of the wall clock.
     pub(crate) wall_deadline_ns: TimeNs,

@@ -34,6 +34,12 @@ impl World {
                     self.timers.clear(key);
                     self.on_wait_timeout(id);
                 }
+                // An earlier timer may have killed the thread.
+                TimerKey::Stall(id) if !self.tasks.threads().contains_key(&id) => {}
+                TimerKey::Stall(id) => {
+                    self.timers.clear(key);
+                    self.scheduler.enqueue(id, self.tasks.thread_name(id));
+                }
                 TimerKey::TimerFd(process, fd) => {
                     self.on_timer_fd_expired(process, fd, expirations);
                 }

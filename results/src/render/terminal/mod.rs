@@ -15,6 +15,7 @@ mod stats;
 mod stuck;
 pub(crate) mod style;
 mod suite_check;
+mod switches;
 pub(crate) mod text;
 mod timeline;
 mod wrap;

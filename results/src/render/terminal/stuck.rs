@@ -4,13 +4,14 @@ use checker::formatting::{format_seconds, pluralize};
 
 use super::list::render_list;
 use super::style::Style;
+use super::switches::render_switches;
 use super::text::{format_paragraph, join_sections};
 use crate::document::{Evidence, NodeStacks, ThreadStack, TrafficSummary};
 
 /// The number of stacks, and of frames in each, that a short report shows.
 pub(super) const SHORT: usize = 4;
 
-/// Renders the stacks and the traffic summary, if there are any.
+/// Renders the stacks, the traffic summary and the thread switches, if there are any.
 pub(in crate::render) fn render_node_state(
     evidence: &Evidence,
     limit: usize,
@@ -22,6 +23,9 @@ pub(in crate::render) fn render_node_state(
     }
     if let Some(traffic) = &evidence.traffic {
         sections.push(render_traffic(traffic, style));
+    }
+    if let Some(switches) = &evidence.switches {
+        sections.push(render_switches(switches, style));
     }
     join_sections(sections)
 }

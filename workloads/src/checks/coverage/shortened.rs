@@ -19,6 +19,7 @@ pub(super) fn describe(
         faults
             .windows()
             .iter()
+            .filter(|window| window.is_planned())
             .filter(move |window| window.spec.table == table && !window.spec.is_final)
             .map(|window| faults.duration_ns(window))
     };

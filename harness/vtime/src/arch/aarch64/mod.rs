@@ -49,6 +49,28 @@ pub(crate) mod legacy {
     pub(crate) const SYS_vfork: i64 = -41;
 }
 
+/// Exploration does not instrument machine code on AArch64.
+pub(crate) mod exploration {
+    use crate::arch::{Operation, Registers};
+    use crate::memory::TraceeMemory;
+
+    pub(crate) const IS_SUPPORTED: bool = false;
+
+    pub(crate) fn find_operations(_code: &[u8], _address: u64) -> Vec<(u64, Operation)> {
+        Vec::new()
+    }
+
+    pub(crate) fn plt_slot(_code: &[u8], _address: u64) -> Option<u64> {
+        None
+    }
+
+    pub(crate) fn goroutine(_registers: &Registers) -> u64 {
+        0
+    }
+
+    pub(crate) fn push_call(_registers: &mut Registers, _function: u64, _memory: TraceeMemory) {}
+}
+
 /// No-op on AArch64, where switching between threads with different trap settings costs only one
 /// register write.
 pub(crate) mod tracer_traps {

@@ -1,6 +1,7 @@
 //! x86-64 support.
 
 mod cpuid;
+pub(crate) mod exploration;
 pub(super) mod instructions;
 pub(crate) mod page;
 pub(super) mod registers;

@@ -165,6 +165,11 @@ impl Registers {
         self.0.rax = number.cast_unsigned();
     }
 
+    /// Returns `r14`.
+    pub(super) fn r14(&self) -> u64 {
+        self.0.r14
+    }
+
     /// Returns `rax`, `rbx`, `rcx` and `rdx`.
     pub(super) fn general_registers(&self) -> [u64; 4] {
         [self.0.rax, self.0.rbx, self.0.rcx, self.0.rdx]

@@ -1,11 +1,12 @@
 //! Connects pdb to the user's terminal. The other side is `sitecustomize.py`.
-//! `syscalls::pdb` decodes its requests.
+//! `syscalls::hooks` decodes its requests.
 
 use std::io;
 use std::os::unix::ffi::OsStrExt;
 
 use super::Debugger;
 use crate::command::TimeNs;
+use crate::model::runtimes::prepend_python_path;
 use crate::stubs::StubDir;
 use crate::tracer::state::ThreadId;
 use crate::tracer::tasks::Tasks;
@@ -75,21 +76,11 @@ impl Debugger {
 
     /// Makes a starting interpreter load `sitecustomize.py`, if pdb is enabled.
     pub(crate) fn add_pdb_hook(&self, stubs: &mut StubDir, env: &mut Vec<Vec<u8>>) {
-        const NAME: &[u8] = b"PYTHONPATH=";
-        if !self.has_pdb() {
-            return;
+        if self.has_pdb()
+            && let Some(dir) = stubs.ensure_directory()
+        {
+            prepend_python_path(env, dir.as_os_str().as_bytes());
         }
-        let Some(dir) = stubs.ensure_directory() else {
-            return;
-        };
-
-        let mut variable = [NAME, dir.as_os_str().as_bytes()].concat();
-        if let Some(index) = env.iter().position(|entry| entry.starts_with(NAME)) {
-            let old = env.remove(index);
-            variable.push(b':');
-            variable.extend(&old[NAME.len()..]);
-        }
-        env.push(variable);
     }
 
     /// If the thread runs pdb's own code, takes back the time that it has used, and returns `true`.

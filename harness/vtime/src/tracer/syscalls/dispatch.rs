@@ -4,7 +4,7 @@ use syscalls::Sysno;
 
 use super::table::{self, Handler, Row};
 use super::{
-    Syscall, SyscallAction, disk, fail_with, metadata, multiplex, net, nonblocking, paths, pdb,
+    Syscall, SyscallAction, disk, fail_with, hooks, metadata, multiplex, net, nonblocking, paths,
     reads, writes,
 };
 use crate::memory::TraceeMemory;
@@ -39,8 +39,8 @@ pub(super) fn read_call(world: &World, id: ThreadId, is_retry: bool) -> Syscall 
 pub(crate) fn dispatch(world: &mut World, id: ThreadId, is_retry: bool) -> SyscallAction {
     let call = read_call(world, id, is_retry);
     let node = world.node_index(id);
-    if let Some(count) = pdb::intercept(world, &call) {
-        return SyscallAction::Return(count);
+    if let Some(action) = hooks::intercept(world, &call) {
+        return action;
     }
 
     let row = table::row(call.number);

@@ -17,6 +17,7 @@ mod fifos;
 mod files;
 pub(crate) mod filter;
 mod futexes;
+mod hooks;
 mod host;
 pub(crate) mod injected_io;
 mod ipc;
@@ -25,7 +26,6 @@ mod multiplex;
 mod net;
 mod nonblocking;
 mod paths;
-mod pdb;
 mod pids;
 mod poll_calls;
 mod process_groups;
@@ -70,6 +70,8 @@ pub(crate) enum SyscallAction {
     Block(WaitReason, Option<TimeNs>),
     /// Return 0 and yield to other threads.
     Yield,
+    /// Returns 0 after a stall of this length.
+    Stall(TimeNs),
     /// The thread exits.
     ExitThread,
     /// The whole process exits.

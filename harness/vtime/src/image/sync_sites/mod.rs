@@ -1,0 +1,141 @@
+//! Finds the synchronization operations in an executable. It needs no debugging information, and
+//! no symbols other than those that the program itself needs.
+//!
+//! - `go`, `pclntab`: Go's channels, locks and atomics.
+//! - `native`: those of C, C++ and Rust.
+//!
+//! The file is untrusted. Every search takes time linear in its size.
+
+mod go;
+mod native;
+mod pclntab;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use object::read::elf::ElfFile64;
+use object::{LittleEndian, Object, ObjectSegment};
+
+use crate::arch::{BREAKPOINT, exploration};
+use crate::switch::SwitchPoint;
+
+/// Limit on the sites of one executable.
+const MAX_SITES: usize = 50_000;
+
+/// Limit on the loadable segments. Linkers create about four.
+const MAX_SEGMENTS: usize = 16;
+
+/// The length at which a name is cut off.
+const MAX_NAME_BYTES: usize = 400;
+
+/// The synchronization operations of an executable. All addresses are those at link time.
+#[derive(Debug, Default)]
+pub(crate) struct SyncSites {
+    pub(crate) entry: u64,
+    pub(crate) sites: BTreeMap<u64, Site>,
+    /// The address of `runtime.asyncPreempt` in a Go program.
+    pub(crate) go_preempt: Option<u64>,
+}
+
+/// An instruction before which a thread may be suspended.
+#[derive(Debug)]
+pub(crate) struct Site {
+    /// The code that a breakpoint replaces.
+    pub(crate) original: [u8; BREAKPOINT.len()],
+    pub(crate) point: SwitchPoint,
+}
+
+/// The reason why the synchronization of a program cannot be explored.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum Unexplorable {
+    #[error("that needs an x86-64 processor")]
+    Architecture,
+    #[error("its executable is too large, or cannot be read")]
+    Unreadable,
+    #[error("its version of Go is unknown or older than 1.18")]
+    GoVersion,
+    #[error("its executable has no lock operations of its own")]
+    NoSites,
+    #[error("Java is not supported")]
+    Java,
+    #[error("Python did not load the hook, which -E, -I and -S prevent")]
+    PythonHook,
+}
+
+impl SyncSites {
+    /// Searches the contents of the executable at `path`.
+    pub(crate) fn find(bytes: &[u8], path: &Path, is_go: bool) -> Result<Self, Unexplorable> {
+        if !exploration::IS_SUPPORTED {
+            return Err(Unexplorable::Architecture);
+        }
+
+        let image = Image::parse(bytes).ok_or(Unexplorable::Unreadable)?;
+        let mut found = Self {
+            entry: image.file.entry(),
+            ..Self::default()
+        };
+        if is_go {
+            go::add_sites(&image, &mut found).ok_or(Unexplorable::GoVersion)?;
+        } else {
+            native::add_sites(&image, &path.into(), &mut found);
+        }
+
+        match found.sites.len() {
+            0 if !is_go => Err(Unexplorable::NoSites),
+            MAX_SITES => Err(Unexplorable::Unreadable),
+            _ => Ok(found),
+        }
+    }
+
+    fn insert(&mut self, image: &Image<'_>, address: u64, point: SwitchPoint) {
+        if self.sites.len() < MAX_SITES
+            && let Some(original) = image.array(address)
+        {
+            self.sites.insert(address, Site { original, point });
+        }
+    }
+}
+
+/// An executable, read by address.
+struct Image<'a> {
+    file: ElfFile64<'a, LittleEndian>,
+    /// The address and the contents of each loadable segment.
+    segments: Vec<(u64, &'a [u8])>,
+}
+
+impl<'a> Image<'a> {
+    fn parse(bytes: &'a [u8]) -> Option<Self> {
+        let file = ElfFile64::parse(bytes).ok()?;
+        let mut segments = Vec::new();
+        for segment in file.segments().take(MAX_SEGMENTS) {
+            segments.push((segment.address(), segment.data().ok()?));
+        }
+        Some(Self { file, segments })
+    }
+
+    /// Returns the bytes from `address` to the end of its segment.
+    fn tail(&self, address: u64) -> Option<&'a [u8]> {
+        self.segments.iter().find_map(|(start, bytes)| {
+            let tail = bytes.get(address.checked_sub(*start)? as usize..)?;
+            (!tail.is_empty()).then_some(tail)
+        })
+    }
+
+    fn array<const N: usize>(&self, address: u64) -> Option<[u8; N]> {
+        self.tail(address)?.first_chunk().copied()
+    }
+}
+
+/// Returns the start of the NUL-terminated string at `offset`.
+fn name_at(table: &[u8], offset: usize) -> Option<&[u8]> {
+    let tail = table.get(offset..)?;
+    tail[..tail.len().min(MAX_NAME_BYTES)]
+        .split(|byte| *byte == 0)
+        .next()
+}
+
+fn has_prefix(name: &[u8], prefixes: &[&str]) -> bool {
+    prefixes
+        .iter()
+        .any(|prefix| name.starts_with(prefix.as_bytes()))
+}

@@ -1,0 +1,189 @@
+"""Switches between threads for --explore. The other side is python.rs.
+
+CPython 3.10 and later hand over the interpreter lock at the start of a function, at a backward
+jump, and after a call of C code. Older versions do so there too. This hook switches nowhere else,
+and traces nothing until the program starts a thread.
+"""
+import _thread, os, sys
+from os import preadv
+
+HOOK_FD = 0x70646200
+START, SWITCH, OVERTAKERS = range(100, 103)
+LIBRARIES = ("/lib/python", "/lib64/python", "-packages/", "<frozen", "sitecustomize.py")
+CALLS = "CALL CALL_KW CALL_METHOD CALL_FUNCTION CALL_FUNCTION_KW CALL_FUNCTION_EX"
+JUMPS = "JUMP_BACKWARD JUMP_ABSOLUTE POP_JUMP_BACKWARD_IF_TRUE POP_JUMP_BACKWARD_IF_FALSE"
+# The flags of generators and coroutines, which do not always check for a switch when they resume.
+RESUMABLE = 0x20 | 0x80 | 0x200
+# Tracing is slow. A function may use this many instructions, and earns more with each call.
+FIRST_CREDIT, CREDIT_PER_CALL, MAX_DEBT = 10_000, 4, 500
+MAX_VISITS = 24
+
+call_opcodes, jump_opcodes = set(), set()
+# The short name of each file, or "" for a library.
+file_names = {}
+# The credit of each function.
+credits = {}
+# For each suspended thread, the lines that others have passed.
+suspended = {}
+thread_count = 0
+
+
+def request(kind, text):
+    buffer = bytearray(text.encode(errors="replace"))
+    return buffer[: preadv(HOOK_FD, [buffer], kind)]
+
+
+def file_name(frame):
+    path = frame.f_code.co_filename
+    if path not in file_names:
+        is_library = any(part in path for part in LIBRARIES)
+        file_names[path] = "" if is_library else path.rpartition("/")[2]
+    return file_names[path]
+
+
+class Tracer:
+    """Traces one thread."""
+
+    def __init__(self):
+        global thread_count
+        thread_count += 1
+        self.number = thread_count
+        self.python_calls = 0
+        self.visits = {}
+
+    def start(self):
+        # Python 3.12 reports instructions only if a frame has asked for them beforehand.
+        sys._getframe().f_trace_opcodes = True
+        sys.settrace(self.on_call)
+
+    def on_call(self, frame, event, argument):
+        self.python_calls += 1
+        if file_names.get(frame.f_code.co_filename) != "" and self.trace_frame(frame):
+            shown = frame
+        elif frame.f_back and frame.f_back.f_trace:
+            shown = frame.f_back
+        else:
+            return None
+
+        if not frame.f_code.co_flags & RESUMABLE:
+            self.on_switch_point(frame, shown)
+        return frame.f_trace
+
+    def trace_frame(self, frame):
+        """Traces the instructions of a frame, unless it is in a library or has no credit."""
+        if not file_name(frame):
+            return False
+        code = frame.f_code
+        credit = credits.setdefault((code.co_filename, code.co_firstlineno), [FIRST_CREDIT])
+        credit[0] += CREDIT_PER_CALL
+        if credit[0] < 0:
+            return False
+
+        instructions = code.co_code
+        last_opcode = last_offset = last_calls = None
+
+        def on_instruction(frame, event, argument):
+            nonlocal last_opcode, last_offset, last_calls
+            credit[0] -= 1
+            if credit[0] < -MAX_DEBT or event == "return":
+                frame.f_trace = None
+                frame.f_trace_opcodes = False
+            elif event == "opcode":
+                offset = frame.f_lasti
+                if last_opcode in call_opcodes and last_calls == self.python_calls:
+                    self.on_switch_point(frame, frame)
+                elif last_opcode in jump_opcodes and offset < last_offset:
+                    self.on_switch_point(frame, frame)
+                last_opcode, last_offset, last_calls = instructions[offset], offset, self.python_calls
+            else:
+                last_opcode = None
+
+        frame.f_trace = on_instruction
+        frame.f_trace_lines = False
+        frame.f_trace_opcodes = True
+        return True
+
+    def on_switch_point(self, frame, shown):
+        """May suspend the thread in `frame`. The report names the line of the frame `shown`."""
+        line = shown.f_lineno or 0
+        count = self.visits[line] = self.visits.get(line, 0) + 1
+        if (hash((seed, self.number, line, count)) >> 16) % one_in == 0:
+            self.switch(f"{file_name(shown)}:{line}")
+            # These versions write a copy of the variables back, which would undo the changes that
+            # other threads have made to a closure. Reading the attribute renews the copy.
+            if sys.version_info < (3, 11):
+                frame.f_locals
+
+        if suspended:
+            visit = f"{self.number} {file_name(shown)}:{line}"
+            for visits in list(suspended.values()):
+                if len(visits) < MAX_VISITS:
+                    visits[visit] = None
+
+    def switch(self, place):
+        suspended[self.number] = {}
+        try:
+            request(SWITCH, place)
+        finally:
+            visits = suspended.pop(self.number)
+        if visits:
+            request(OVERTAKERS, "\n".join(visits))
+
+
+def trace_first_thread():
+    import atexit, opcode
+
+    for names, opcodes in (CALLS, call_opcodes), (JUMPS, jump_opcodes):
+        opcodes.update(opcode.opmap[name] for name in names.split() if name in opcode.opmap)
+    atexit.register(sys.settrace, None)
+
+    tracer = Tracer()
+    # A debugger or a coverage tool takes precedence.
+    if sys.gettrace() is None:
+        tracer.start()
+        frame = sys._getframe()
+        while frame:
+            tracer.trace_frame(frame)
+            frame = frame.f_back
+
+
+def with_tracing(start_thread):
+    """Returns a replacement for a function that starts a thread."""
+
+    def start(function, *args, **kwargs):
+        if thread_count == 0:
+            trace_first_thread()
+        tracer = Tracer()
+
+        def run(*args, **kwargs):
+            tracer.start()
+            return function(*args, **kwargs)
+
+        return start_thread(run, *args, **kwargs)
+
+    return start
+
+
+def install():
+    for module, prefix in (_thread, ""), (sys.modules.get("threading"), "_"):
+        for name in prefix + "start_new_thread", prefix + "start_joinable_thread":
+            if hasattr(module, name):
+                setattr(module, name, with_tracing(getattr(module, name)))
+
+
+def hide():
+    """Removes this directory from the search path, and runs the module that this one hides."""
+    directory = os.path.dirname(__file__)
+    sys.path[:] = [entry for entry in sys.path if entry != directory]
+    others = [entry for entry in os.environ.pop("PYTHONPATH", directory).split(":") if entry != directory]
+    if others:
+        os.environ["PYTHONPATH"] = ":".join(others)
+
+    hidden = sys.modules["_frozen_importlib_external"].PathFinder.find_spec(__name__)
+    if hidden and hidden.loader:
+        exec(hidden.loader.get_code(__name__), {"__name__": __name__, "__file__": hidden.origin})
+
+
+seed, one_in = map(int, request(START, " " * 64).split())
+install()
+hide()

@@ -1,0 +1,98 @@
+//! Decodes the system calls by which the hooks in Python talk to pdb's console and to exploration.
+//!
+//! A hook calls `preadv` on a descriptor that cannot exist, and the offset selects a request. The
+//! program therefore needs no hole in its sandbox.
+
+use super::{Syscall, SyscallAction};
+use crate::aliases::HOOKS_ROOT;
+use crate::tracer::World;
+use crate::tracer::debug::pdb::{HOOK_FILE, Request};
+
+const HOOK_FD: i32 = 0x7064_6200;
+const MAX_BYTES: u64 = 1 << 20;
+
+// The offsets that select a request of pdb.
+const FETCH: u64 = 0;
+const FREEZE: u64 = 1;
+const THAW: u64 = 2;
+const WRITE: u64 = 3;
+const READ: u64 = 4;
+
+// The offsets that select a request of exploration.
+const START: u64 = 100;
+const SWITCH: u64 = 101;
+const OVERTAKERS: u64 = 102;
+
+/// Handles a request, or returns `None` for any other system call.
+pub(super) fn intercept(world: &mut World, call: &Syscall) -> Option<SyscallAction> {
+    if !world.debugger.has_pdb() && !world.is_exploring() {
+        return None;
+    }
+
+    // The original run did not load the hook.
+    if opens_pdb_hook(world, call) {
+        serve_pdb(world, call, FREEZE, b"");
+        return None;
+    }
+
+    let is_preadv = matches!(call.number, libc::SYS_preadv | libc::SYS_preadv2);
+    if !is_preadv || call.int_arg(0) != HOOK_FD {
+        return None;
+    }
+
+    let [_, iov, _, offset, ..] = call.args;
+    let address = call.memory.read_u64(iov)?;
+    let length_field = iov + std::mem::offset_of!(libc::iovec, iov_len) as u64;
+    let length = call.memory.read_u64(length_field)?.min(MAX_BYTES) as usize;
+    let buffer = call.memory.read_vec(address, length)?;
+    let text = String::from_utf8_lossy(&buffer);
+
+    if offset >= START {
+        world.count_busy_syscall(call.thread);
+    }
+    let reply = match offset {
+        START => {
+            let (seed, one_in) = world.on_python_hook(call.thread)?;
+            format!("{seed} {one_in}")
+        }
+        SWITCH => match world.on_python_switch(call.thread, &text) {
+            Some(stall_ns) => return Some(SyscallAction::Stall(stall_ns)),
+            None => String::new(),
+        },
+        OVERTAKERS => {
+            world.on_python_overtakers(call.thread, &text);
+            String::new()
+        }
+        _ => serve_pdb(world, call, offset, &buffer)?,
+    };
+
+    let bytes = world.aliases().visible_text(reply.as_bytes());
+    let count = bytes.len().min(length);
+    let is_written = call.memory.write(address, &bytes[..count]);
+    is_written.then_some(SyscallAction::Return(count as i64))
+}
+
+fn serve_pdb(world: &mut World, call: &Syscall, offset: u64, buffer: &[u8]) -> Option<String> {
+    let request = match offset {
+        FETCH => Request::Fetch {
+            node: world.node_index(call.thread),
+        },
+        FREEZE => Request::Freeze {
+            thread: call.thread,
+            local_ns: world.thread_process(call.thread).local_ns,
+        },
+        THAW => Request::Thaw,
+        WRITE if !world.has_user_quit() => Request::Write(world.aliases().real_text(buffer)),
+        READ => Request::Read,
+        _ => Request::Quit,
+    };
+    world.debugger.serve_pdb(request)
+}
+
+fn opens_pdb_hook(world: &World, call: &Syscall) -> bool {
+    let path = String::from_utf8_lossy(call.path.as_deref().unwrap_or_default());
+    call.number == libc::SYS_openat
+        && path.ends_with(HOOK_FILE)
+        && world.files.stubs.contains(&path)
+        && !call.given_path.starts_with(HOOKS_ROOT.as_bytes())
+}

@@ -1,0 +1,61 @@
+//! Renders the thread switches that exploration forced.
+
+use super::style::Style;
+use super::text::format_paragraph;
+use crate::document::{SwitchEvidence, ThreadKind, ThreadSwitch};
+
+pub(super) fn render_switches(switches: &SwitchEvidence, style: Style) -> String {
+    let SwitchEvidence { total, shown } = switches;
+    let title = if shown.len() == *total {
+        "Thread switches forced by --explore:".to_owned()
+    } else {
+        format!(
+            "{} of {total} thread switches forced by --explore (`splitbrain shrink` finds those \
+             that matter):",
+            shown.len()
+        )
+    };
+
+    let mut text = format_paragraph(&title, 0, style.columns());
+    for switch in shown {
+        text += &render_switch(switch, style);
+    }
+    text
+}
+
+fn render_switch(switch: &ThreadSwitch, style: Style) -> String {
+    let ThreadSwitch { node, place, .. } = switch;
+    let kind = match switch.kind {
+        ThreadKind::Thread => "thread",
+        ThreadKind::Goroutine => "goroutine",
+    };
+    let action = match switch.duration / 1_000 {
+        0 => "was preempted".to_owned(),
+        microseconds @ ..1_000 => format!("stalled for {microseconds} µs"),
+        microseconds => format!("stalled for {} ms", microseconds / 1_000),
+    };
+
+    let time_s = switch.time as f64 / 1e9;
+    let line = format!("{time_s:.6} s, {node}: a {kind} {action} at {place}");
+    let mut text = format_paragraph(&line, 2, style.columns());
+    for (ordinal, places) in ["second", "third"].iter().zip(&switch.meanwhile) {
+        let line = format!("meanwhile a {ordinal} {kind} ran {}", join_places(places));
+        text += &format_paragraph(&line, 4, style.columns());
+    }
+    text
+}
+
+/// Joins places, and names a file only once for consecutive lines.
+fn join_places(places: &[String]) -> String {
+    let mut words = Vec::new();
+    let mut previous_file = None;
+    for place in places {
+        let parts = place.rsplit_once(':');
+        match parts {
+            Some((file, line)) if previous_file == Some(file) => words.push(line),
+            _ => words.push(place),
+        }
+        previous_file = parts.map(|(file, _)| file);
+    }
+    words.join(", ")
+}
