@@ -6,7 +6,7 @@ use std::sync::Arc;
 use results::Exit;
 use sandbox::lookup;
 use workloads::loader::{FileLoader, is_scenario_file};
-use workloads::scenario::{BUILT_IN, built_in};
+use workloads::scenario::{BUILT_IN, built_in, escape_variables};
 use workloads::{Scenario, scenario_by_name, scenario_of, workload_names};
 
 use super::{FatalError, names, shipped_files, workload};
@@ -69,6 +69,22 @@ fn load_with_files(
         shipped_files::embed(&scenario, &dir, is_in_suite)
     })?;
     loader.load_scenario(name, &complete_text).map_err(invalid)
+}
+
+/// Returns the scenario that runs `command` as a test, in a copy of the project.
+pub(crate) fn for_command(command: &[String]) -> Result<Arc<Scenario>, FatalError> {
+    const NAME: &str = "command";
+    const TIMEOUT_S: u32 = 600;
+
+    let words: Vec<String> = command.iter().map(|word| escape_variables(word)).collect();
+    let text = format!(
+        "[scenario]\nname = \"{NAME}\"\n\n[[process]]\nname = \"test\"\nphase = \"test\"\n\
+         dir = \".\"\ntimeout_s = {TIMEOUT_S}\ncommand = {}\n",
+        toml::Value::from(words)
+    );
+    FileLoader::default()
+        .load_scenario(NAME, &text)
+        .map_err(|errors| FatalError::invalid_file("scenario", NAME, &errors))
 }
 
 /// Like [`load`], for the argument of `-w`, which prefers a workload to a scenario of that name.

@@ -12,6 +12,7 @@
 //! - `recipe`, `python`: the build command and the command line for each language.
 //! - `workspace`, `options`, `failure`: a staged copy, its builds, and why they fail.
 //! - `build`: runs build commands, and caches their results.
+//! - `race_detector`: the second build that an exploring run uses.
 //! - `links`: refuses paths that lead out of a submission.
 //! - `copy`: makes the exact copies in which the programs of a scenario work.
 //!
@@ -34,6 +35,7 @@ mod pattern;
 mod project;
 mod project_file;
 mod python;
+mod race_detector;
 mod recipe;
 mod related_files;
 mod stage;
@@ -59,6 +61,7 @@ pub use options::BuildOptions;
 pub(crate) use pattern::PathPattern;
 use project::Project;
 pub use project_file::{PROJECT_FILE, ProjectFile};
+pub(crate) use race_detector::with_race_detector;
 pub(crate) use recipe::OUTPUT_DIR;
 pub use recipe::Recipe;
 use sandbox::lookup;

@@ -35,6 +35,11 @@ pub struct BuildOptions {
         value_parser = clap::value_parser!(u32).range(1..)
     )]
     pub(super) build_limit: u32,
+
+    /// Whether to build with the race detector.
+    #[arg(skip)]
+    #[serde(skip)]
+    pub(super) detects_races: bool,
 }
 
 /// Validates the argument of `--program`.
@@ -58,6 +63,7 @@ impl Default for BuildOptions {
             pattern: None,
             build: None,
             build_limit: DEFAULT_BUILD_LIMIT_S,
+            detects_races: false,
         }
     }
 }

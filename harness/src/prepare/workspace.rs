@@ -259,7 +259,12 @@ impl Workspace {
         if let Some(step) = &recipe.build
             && !lookup::exists(&marker)
         {
-            let shell = self.step_program(step, &recipe.entry);
+            let mut shell = self.step_program(step, &recipe.entry);
+            if options.detects_races {
+                for (name, value) in &step.race_env {
+                    shell.env.push(((*name).to_owned(), value.clone()));
+                }
+            }
             self.run_build(shell, step.dependencies.as_ref(), options)
                 .await?;
             fs::create_dir_all(marker).map_err(write_error)?;
@@ -267,7 +272,12 @@ impl Workspace {
 
         // A plan records the source, because a replay would take any other words for the user's.
         let source = Program::new(join_entry(&self.root, &recipe.entry), &[]);
+        let has_detector = recipe
+            .build
+            .as_ref()
+            .is_some_and(|step| !step.race_env.is_empty());
         Ok(Program {
+            instrumentable_source: has_detector.then(|| source.bin.clone()),
             source: Some(Box::new(source)),
             ..recipe.clone().into_program()?
         })
@@ -339,7 +349,7 @@ impl Workspace {
 /// Returns the fingerprint of everything that the builds of `uploads` depend on.
 fn cache_key(uploads: &[Upload], options: &BuildOptions, expected_dirs: &[String]) -> String {
     let mut fingerprint = Fingerprint::local();
-    fingerprint.add_value(&(format_flags(), expected_dirs));
+    fingerprint.add_value(&(format_flags(), expected_dirs, options.detects_races));
     fingerprint.add_environment();
     options.add_command_to(&mut fingerprint);
     for upload in uploads {

@@ -60,6 +60,9 @@ pub struct Program {
     /// The source file, directory or archive that this program was prepared from, with the user's
     /// arguments. `None` if the user named the program itself.
     pub source: Option<Box<Self>>,
+    /// `COPY#ENTRY` of a program that can be built again with a race detector.
+    #[serde(default)]
+    pub instrumentable_source: Option<PathBuf>,
 }
 
 impl Program {

@@ -26,6 +26,7 @@ pub(super) struct FinishedRun {
     pub(super) outcome: EngineOutcome,
     pub(super) recording: RecordingSummary,
     pub(super) wall_s: f64,
+    pub(super) warnings: Vec<String>,
     pub(super) stacks: Option<NodeStacks>,
     pub(super) switches: Vec<ThreadSwitch>,
     /// The reason why the run stopped early, if it did.
@@ -71,7 +72,7 @@ pub(super) fn write_verdict(
         time_mode: run.reproducibility.mode,
         level: run.reproducibility.level,
         level_reasons: run.reproducibility.level_reasons,
-        warnings: run.reproducibility.warnings,
+        warnings: [run.warnings, run.reproducibility.warnings].concat(),
         confinement: crate::sandbox_policy::current_sandbox_info(has_network),
         replayable,
         replay: if replayable {

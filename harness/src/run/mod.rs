@@ -12,10 +12,12 @@
 //! - `journal_diff`, `log_diff`, `diff_summary`, `describe`: compare runs and format their lines.
 //! - `calibrate`: measures the timing of a program.
 //! - `host`: runs the driver for the selected clock.
+//! - `builds`: adds the race detector to the programs of an exploring run.
 //! - `cluster`: builds and copies the programs of a scenario.
 //! - [`transcript`]: runs a transcript and compares its output.
 
 pub(crate) mod auth_tag;
+mod builds;
 mod calibrate;
 mod clock;
 mod cluster;
@@ -56,6 +58,7 @@ use crate::plan::{Plan, PlanError};
 use crate::program::{Program, program_argv};
 use crate::supervisor::NodeLimits;
 
+use builds::Builds;
 pub use calibrate::{CalibrationError, calibrate};
 pub use clock::ClockMode;
 use clock::select_clock;
@@ -239,15 +242,12 @@ async fn execute(
     let scenario = resolve_scenario(&plan.options)?;
     let length_s = nominal_duration_s(plan);
     let start_time = Instant::now();
-    stop.start_run(length_s);
 
     // Builds come first, because selecting virtual time ties this process to one CPU.
-    let build = if scenario.text.is_some() || plan.layout.has_network {
-        Some(Preparation::run(scenario, &plan.layout, program, clock, stop).await?)
-    } else {
-        None
-    };
-    let mut cause = build.as_ref().and_then(Preparation::stop_reason);
+    let builds = Builds::run(plan, scenario, program, clock, stop).await?;
+
+    let build = builds.scenario;
+    let mut cause = builds.stop_reason;
     let selected_clock = select_clock(clock, plan, scenario)?;
     let level_reasons = build
         .as_ref()
@@ -262,7 +262,7 @@ async fn execute(
     let mut spec = RunSpec {
         plan,
         scenario,
-        programs: vec![program.clone(); plan.layout.ids.len()],
+        programs: vec![builds.program; plan.layout.ids.len()],
         nodes_dir: &nodes_dir,
         limits: NodeLimits {
             max_cpu_time: stop.limits.cpu_limit(length_s),
@@ -300,6 +300,7 @@ async fn execute(
         recording: recorder.finish(),
         wall_s: start_time.elapsed().as_secs_f64(),
         stop_reason: cause,
+        warnings: builds.warnings,
         stacks: probes.stacks.take(),
         switches: probes.switches.clone(),
         reproducibility: host.reproducibility(plan).with_reasons(level_reasons),

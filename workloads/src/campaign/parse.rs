@@ -303,7 +303,11 @@ impl CampaignSection {
             keys.extend(scenario.option_keys());
             keys.extend(matrix.0.keys().cloned());
 
-            if !keys.contains("nemesis") && options.nemesis.is_empty() {
+            if scenario.has_only_tasks() {
+                // No fault has a target, so the runs differ only in their schedules.
+                options.explore.get_or_insert(swarm::TASK_EXPLORE);
+                keys.insert("explore".to_owned());
+            } else if !keys.contains("nemesis") && options.nemesis.is_empty() {
                 options.nemesis = swarm::default_faults(scenario, options.node_count);
             }
             if !matrix.0.contains_key("time_limit") {

@@ -13,6 +13,9 @@ use crate::workload::scenario::{Scenario, Transport, built_in};
 /// The shortest run that leaves time for several elections, at the nominal timing.
 const MIN_TIME_LIMIT_S: f64 = 4.0;
 
+/// The value of `explore` for a scenario without servers.
+pub(super) const TASK_EXPLORE: u32 = 8;
+
 /// Returns the default faults that can affect `scenario` if it has `node_count` nodes.
 pub(super) fn default_faults(scenario: &Scenario, node_count: usize) -> Vec<Fault> {
     let applies = |fault: &Fault| match fault {

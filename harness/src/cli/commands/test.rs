@@ -82,15 +82,19 @@ pub(crate) struct TestArgs {
 pub(crate) fn run(args: &TestArgs, output: &Output) -> Result<Exit, FatalError> {
     let name = args.run.workload().unwrap_or(DEFAULT_WORKLOAD);
     let base = Path::new("");
-    args.program.validate(args.program.bin.is_some())?;
+    let is_default = args.run.workload().is_none() && args.scenario.is_none();
+    let is_command = is_default && args.program.bin.is_none() && !args.program.args.is_empty();
+    args.program
+        .validate(args.program.bin.is_some() || is_command)?;
     let program = args.program.to_program();
     let scenario = match &args.scenario {
         Some(name) => scenario::load(&FileLoader::default(), base, name)?,
+        None if is_command => scenario::for_command(&args.program.args)?,
         None => scenario::load_workload(base, name)?,
     };
 
     let program = scenario::select_programs(&scenario, base, program, args.dir.clone())?;
-    if args.run.workload().is_none() && args.scenario.is_none() {
+    if is_default && !is_command {
         output.info(&format!(
             "Note: testing the default workload, {name}. Use -w to choose another."
         ));

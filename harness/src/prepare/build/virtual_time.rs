@@ -75,7 +75,10 @@ async fn run_in_world(command: &BuildCommand<'_>, world: &mut World) -> Result<(
                                   socket, or the `build` command of a process";
                     return Err(io::Error::other(reason).into());
                 }
-                EventKind::Socket(_) | EventKind::Sync(_) | EventKind::DiskFault(_) => {}
+                EventKind::Socket(_)
+                | EventKind::Sync(_)
+                | EventKind::Stall(_)
+                | EventKind::DiskFault(_) => {}
             }
         }
     }

@@ -98,11 +98,13 @@ impl<'a> Preparation<'a> {
         layout: &'a Layout,
         program: &Program,
         clock: ClockMode,
+        detects_races: bool,
         stop: &mut Cancellation,
     ) -> Result<Self, RunError> {
         check_packages(scenario)?;
         let given = program.to_absolute(&std::env::current_dir()?);
-        let programs = Programs::new(scenario, layout, given);
+        let mut programs = Programs::new(scenario, layout, given);
+        programs.detects_races = detects_races;
         let mut roots: BTreeMap<_, _> = layout
             .hosts()
             .map(|host| (Root::of_host(layout, host), None))
@@ -125,6 +127,16 @@ impl<'a> Preparation<'a> {
             programs,
             roots,
             failed_step,
+        })
+    }
+
+    /// Returns whether a step has reported an error, even if the machine may be its cause.
+    pub(super) fn has_failed(&self) -> bool {
+        self.failed_step.as_ref().is_some_and(|step| {
+            matches!(
+                step.error,
+                BuildError::Failed(_) | BuildError::Stopped(StopReason::HostOrProgram(_))
+            )
         })
     }
 

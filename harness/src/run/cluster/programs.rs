@@ -24,6 +24,8 @@ pub(super) struct Programs<'a> {
     pub(super) layout: &'a Layout,
     /// The program of `--bin` and the project directory, with absolute paths.
     given: Program,
+    /// Whether `go build` gets `-race`.
+    pub(super) detects_races: bool,
 }
 
 impl<'a> Programs<'a> {
@@ -32,6 +34,7 @@ impl<'a> Programs<'a> {
             scenario,
             layout,
             given,
+            detects_races: false,
         }
     }
 

@@ -102,12 +102,15 @@ fn build_steps(programs: &Programs<'_>, process: usize) -> Vec<Step> {
     }
 
     let mut steps = Vec::new();
-    for command in go::build_commands(&table.build, &table.command) {
+    for mut command in go::build_commands(&table.build, &table.command) {
         let kind = if go::is_build(&command) {
             StepKind::GoBuild
         } else {
             StepKind::Build
         };
+        if kind == StepKind::GoBuild && programs.detects_races {
+            command.insert(2, "-race".to_owned());
+        }
         let mut program = programs.expand(process, &command, &table.env, None);
         program.dir = dir.map(Path::to_owned);
         if kind == StepKind::GoBuild {

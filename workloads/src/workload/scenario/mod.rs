@@ -62,7 +62,7 @@ pub use shipped::{AmbiguousFile, FILES_VARIABLE, FileUser};
 pub use tables::{Adapter, ExitPolicy, NodeFile, NodeFilter, PrepareStep, Process, TaskPhase};
 pub(crate) use tables::{Client, Redirect};
 pub use target_error::TargetError;
-pub use template::Variables;
+pub use template::{Variables, escape_variables};
 pub use traffic::TrafficCondition;
 pub use transport::Transport;
 
@@ -213,6 +213,11 @@ impl Scenario {
     pub fn has_faulty_links(&self, node_count: usize) -> bool {
         let has_server = self.background_processes().next().is_some();
         node_count > 1 || (has_server && self.has_phase(TaskPhase::Test))
+    }
+
+    /// Returns whether the scenario runs commands, but no node and no server.
+    pub(crate) fn has_only_tasks(&self) -> bool {
+        !self.processes.is_empty() && self.background_processes().next().is_none()
     }
 
     /// Iterates over the processes that run until the end of the run.

@@ -99,6 +99,19 @@ impl Variables {
     }
 }
 
+/// Returns the template that expands to `text`.
+#[must_use]
+pub fn escape_variables(text: &str) -> String {
+    let escape = |captures: &Captures<'_>| {
+        if captures.get(NAME_GROUP).is_some() || captures.get(ESCAPED_GROUP).is_some() {
+            format!("{{{}}}", &captures[0])
+        } else {
+            captures[0].to_owned()
+        }
+    };
+    PLACEHOLDER.replace_all(text, escape).into_owned()
+}
+
 /// Iterates over the names of the variables in `text`.
 pub(super) fn variable_names(text: &str) -> impl Iterator<Item = &str> {
     PLACEHOLDER

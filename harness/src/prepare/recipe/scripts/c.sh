@@ -16,7 +16,7 @@ elif test -n "$MAKE_DIR"; then
     # A Makefile does not say which target is the program, so find the one that depends on the entry
     # point. The first build replaces any output that was made on another machine.
     stamp=$MAKE_DIR/.made
-    test -f "$stamp" || make -C "$MAKE_DIR" -kB >/dev/null 2>&1
+    test -f "$stamp" -a -z "$REBUILD" || make -C "$MAKE_DIR" -kB >/dev/null 2>&1
     touch "$stamp"
     until test "$1" -nt "$stamp"; do touch "$1" || exit; done
     make -C "$MAKE_DIR" -ks

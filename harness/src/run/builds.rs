@@ -1,0 +1,77 @@
+//! The builds that belong to a run. An exploring run prefers those with a race detector.
+
+use workloads::Scenario;
+
+use super::cluster::{NOMINAL_DURATION_S, Preparation};
+use super::{ClockMode, RunError, nominal_duration_s};
+use crate::diagnose::StopReason;
+use crate::driver::cancellation::Cancellation;
+use crate::plan::Plan;
+use crate::prepare::with_race_detector;
+use crate::program::Program;
+
+const NO_DETECTOR: &str = "the race detector was not used";
+
+/// The programs that a run starts.
+pub(super) struct Builds<'a> {
+    pub(super) program: Program,
+    pub(super) scenario: Option<Preparation<'a>>,
+    pub(super) warnings: Vec<String>,
+    /// The reason why a build was stopped, if one was.
+    pub(super) stop_reason: Option<StopReason>,
+}
+
+impl<'a> Builds<'a> {
+    /// Runs the builds whose results are not in the cache, and starts the run's wall limit.
+    pub(super) async fn run(
+        plan: &'a Plan,
+        scenario: &'a Scenario,
+        program: &Program,
+        clock: ClockMode,
+        stop: &mut Cancellation,
+    ) -> Result<Self, RunError> {
+        let mut builds = Self {
+            program: program.clone(),
+            scenario: None,
+            warnings: Vec::new(),
+            stop_reason: None,
+        };
+        let detects_races = plan.options.explore.is_some() && clock.is_virtual();
+        if detects_races {
+            // A short run has no time for compiling the standard library of Go.
+            stop.start_run(NOMINAL_DURATION_S);
+            tokio::select! {
+                biased;
+                result = with_race_detector(program) => match result {
+                    Ok(instrumented) => builds.program = instrumented,
+                    Err(reason) => builds.warnings.push(format!("{NO_DETECTOR}: {reason}")),
+                },
+                reason = stop.cancelled() => builds.stop_reason = Some(reason),
+            }
+        }
+
+        stop.start_run(nominal_duration_s(plan));
+        if scenario.text.is_none() && !plan.layout.has_network {
+            return Ok(builds);
+        }
+
+        let layout = &plan.layout;
+        let program = &builds.program;
+        let mut prepared =
+            Preparation::run(scenario, layout, program, clock, detects_races, stop).await?;
+        if detects_races && prepared.has_failed() {
+            // This releases its entry in the cache.
+            drop(prepared);
+            prepared = Preparation::run(scenario, layout, program, clock, false, stop).await?;
+            if !prepared.has_failed() {
+                builds
+                    .warnings
+                    .push(format!("{NO_DETECTOR}: `go build -race` failed"));
+            }
+        }
+
+        builds.stop_reason = builds.stop_reason.or(prepared.stop_reason());
+        builds.scenario = Some(prepared);
+        Ok(builds)
+    }
+}
