@@ -44,6 +44,7 @@ nav:
       - how-to/ci.md
       - how-to/browse-results.md
       - how-to/test-your-application.md
+      - how-to/reproduce-a-flaky-test.md
       - how-to/test-a-server.md
       - how-to/power-loss.md
       - how-to/maelstrom.md
@@ -55,6 +56,7 @@ nav:
       - concepts/faults.md
       - concepts/consistency.md
       - concepts/virtual-time.md
+      - concepts/exploration.md
       - concepts/availability.md
       - concepts/sandbox.md
       - concepts/comparison.md

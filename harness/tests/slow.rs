@@ -23,6 +23,7 @@ mod grading;
 mod limits;
 mod matrix;
 mod protocol;
+mod races;
 mod replay;
 mod reports;
 mod scenarios;

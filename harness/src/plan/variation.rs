@@ -10,9 +10,6 @@ use super::Plan;
 
 const MAX_START_DELAY_NS: u64 = 200_000;
 
-/// The budget for long stalls in a run without clients, whose timeouts they extend.
-const TEST_STALL_BUDGET_NS: u64 = 15_000_000_000;
-
 impl Plan {
     /// Returns the `n`-th schedule after this one.
     #[must_use]
@@ -52,13 +49,9 @@ impl Plan {
         bits % MAX_START_DELAY_NS
     }
 
-    /// Returns the limit on the sum of exploration's long stalls. Clients keep most of their time.
+    /// Returns the limit on the sum of exploration's long stalls.
     pub(crate) fn stall_budget_ns(&self) -> u64 {
-        if self.layout.clients.is_empty() {
-            TEST_STALL_BUDGET_NS
-        } else {
-            (self.options.time_limit * 1e9) as u64 / 4
-        }
+        (self.options.time_limit * 1e9) as u64 / 4
     }
 
     /// Returns the thread scheduling policy for virtual time.

@@ -1,7 +1,7 @@
 //! Builds and writes the verdict document of a run.
 
 use checker::Verdict;
-use checker::report::CheckResult;
+use checker::report::{AnomalyKind, CheckResult};
 use results::document::{
     DeterminismLevel, Evidence, NodeExit, NodeReport, NodeStacks, Stats, SwitchEvidence,
     ThreadSwitch, TimeMode,
@@ -121,6 +121,11 @@ fn select_switches(
         .checks
         .iter()
         .find_map(|check| check.anomalies.first())?;
+    // The race detector names both accesses itself, wherever the threads have switched.
+    if anomaly.kind == AnomalyKind::DataRace {
+        return None;
+    }
+
     let ops: Vec<_> = anomaly
         .ops
         .iter()

@@ -10,6 +10,7 @@ mod built_in;
 mod challenge;
 mod long_outage;
 mod parse;
+mod races;
 mod run_item;
 #[cfg(test)]
 mod tests;
@@ -224,7 +225,7 @@ impl Suite {
     }
 
     /// Builds the default suite of a workload, which has one item for each check. The items share
-    /// 100 points evenly.
+    /// 100 points evenly, apart from a few for races.
     #[must_use]
     pub fn from_workload(workload: &Arc<Workload>) -> Self {
         let mut checks: Vec<_> = workload
@@ -250,6 +251,8 @@ impl Suite {
         }
 
         let defaults = scenario_of(workload).run_options();
+        let races = races::item_for(workload);
+        let shared_points = SUITE_POINTS - races.as_ref().map_or(0, |item| item.points);
         let item_count = checks.len() as u32;
         let mut items = Vec::new();
         for (index, &(name, doc)) in (0..).zip(&checks) {
@@ -273,8 +276,8 @@ impl Suite {
             }
 
             // The remainder of the division goes to the first items.
-            let mut points = SUITE_POINTS / item_count;
-            if index < SUITE_POINTS % item_count {
+            let mut points = shared_points / item_count;
+            if index < shared_points % item_count {
                 points += 1;
             }
 
@@ -291,6 +294,8 @@ impl Suite {
                 })),
             });
         }
+
+        items.extend(races);
 
         Self {
             name: workload.name.clone(),

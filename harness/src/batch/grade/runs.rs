@@ -44,6 +44,7 @@ impl Grader<'_> {
 
         let dir = self.request.dir.join(&item.id);
         let mut runs = Vec::new();
+        let mut warning = None;
         for seed in &seeds {
             let run_dir = match seeds.len() {
                 1 => dir.clone(),
@@ -57,7 +58,7 @@ impl Grader<'_> {
                 verify: self.request.verify,
                 clock: self.request.clock,
             };
-            let result = self.run_or_reuse(request).await;
+            let result = self.run_with_fallback(request, &mut warning).await;
             // A submission can put a link or a file in the way of the scenario's own files.
             if let Err(error @ RunError::Copy { source, .. }) = &result
                 && source.kind() != ErrorKind::StorageFull
@@ -77,10 +78,46 @@ impl Grader<'_> {
             }
         }
 
-        ItemResult {
-            time_s: start_time.elapsed().as_secs_f64(),
-            ..points::score_runs(item, run_item.expect, runs, seeds.len())
+        let mut result = points::score_runs(item, run_item.expect, runs, seeds.len());
+        result.time_s = start_time.elapsed().as_secs_f64();
+        if let Some(warning) = warning
+            && result.verdict == Verdict::Valid
+        {
+            result.note = warning;
         }
+        result
+    }
+
+    /// Executes a run. Falls back to the fair schedule, and sets `warning`, if this machine cannot
+    /// explore, or if exploration fails a lenient run. A failure that remains is not a race.
+    async fn run_with_fallback(
+        &mut self,
+        mut request: RunRequest,
+        warning: &mut Option<String>,
+    ) -> Result<VerdictDocument, RunError> {
+        if request.options.explore.is_none() {
+            return self.run_or_reuse(request).await;
+        }
+
+        if request.clock.is_virtual() {
+            let explored = self.run_or_reuse(request.clone()).await?;
+            if explored.verdict != Verdict::Invalid || !request.options.lenient || self.interrupted
+            {
+                return Ok(explored);
+            }
+            // The next run replaces its files.
+            self.finished_runs
+                .retain(|(_, run)| run.run_dir != explored.run_dir);
+            *warning = Some(format!(
+                "Warning: a race, which --strict shows and treats as a failure. {}",
+                explored.summary
+            ));
+        } else {
+            *warning = Some("Warning: threads are explored only in virtual time.".to_owned());
+        }
+
+        request.options.explore = None;
+        self.run_or_reuse(request).await
     }
 
     /// Executes a run, unless an earlier item has recorded the same events.

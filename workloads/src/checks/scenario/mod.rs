@@ -141,8 +141,13 @@ impl<'a> ScenarioResults<'a> {
             ));
         }
 
-        if runs.earlier_faults > 0 && self.scenario.has_phase(TaskPhase::Test) {
-            sentences.push(describe_faults(&faults.windows()[..runs.earlier_faults]));
+        // The report has a section of its own for stalls.
+        let earlier: Vec<_> = faults.windows()[..runs.earlier_faults]
+            .iter()
+            .filter(|fault| fault.is_planned())
+            .collect();
+        if !earlier.is_empty() && self.scenario.has_phase(TaskPhase::Test) {
+            sentences.push(describe_faults(&earlier));
         }
 
         if runs.starts > 0 {
@@ -171,7 +176,7 @@ impl<'a> ScenarioResults<'a> {
 }
 
 /// Lists the last few of the faults before a task failed.
-fn describe_faults(faults: &[FaultWindow]) -> String {
+fn describe_faults(faults: &[&FaultWindow]) -> String {
     let count = faults.len();
     let descriptions: Vec<String> = faults[count.saturating_sub(MAX_LISTED_FAULTS)..]
         .iter()

@@ -31,6 +31,7 @@ built_in! {
     "" "quorum-kv-lost-copy",
     "" "quorum-kv-no-quorum",
     "" "quorum-kv-open",
+    "" "quorum-kv-overlap",
     "" "quorum-kv-overwrite",
     "" "quorum-kv-split",
     "" "static-files",

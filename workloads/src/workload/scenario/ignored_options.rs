@@ -152,7 +152,7 @@ impl Scenario {
             "latency_dist" if options.latency.unwrap_or(0.0) <= 0.0 => "no `latency` is set",
             "service_failure" if !options.services => "the services are turned off",
             "availability" if !options.is_check_enabled(key) => "its check is skipped",
-            "time_limit" if !is_timed => {
+            "time_limit" if !is_timed && options.explore.is_none() => {
                 "the run has no workload, and no random or repeated faults"
             }
 

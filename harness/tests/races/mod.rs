@@ -1,0 +1,61 @@
+//! Tests that `--explore` exposes the races that happen for real, and no others.
+//!
+//! - `languages`: the points at which each language switches.
+//! - `nodes`: races between handlers, with their reports and grades.
+//! - `timing`: stalls, the wall clock, and commands as tests.
+
+mod languages;
+mod nodes;
+mod timing;
+
+use std::ops::RangeInclusive;
+
+use support::is_nightly;
+use support::test_env::TestEnv;
+
+/// Returns an environment with a copy of `fixtures/races`, if runs replay exactly.
+fn set_up() -> Option<TestEnv> {
+    let env = TestEnv::with_exact_replay()?;
+    env.assert_succeeds("cp -r $FIXTURES/races/. .");
+    Some(env)
+}
+
+/// Like [`set_up`], if `compiler` is installed and its machine code can be explored.
+fn set_up_native(compiler: &str) -> Option<TestEnv> {
+    if !cfg!(target_arch = "x86_64") {
+        support::skip("it needs x86-64");
+        return None;
+    }
+    TestEnv::with_tools(&[compiler])?;
+    set_up()
+}
+
+fn seeds() -> RangeInclusive<u32> {
+    if is_nightly() { 1..=20 } else { 2..=3 }
+}
+
+/// Asserts that `test ARGS` has this verdict on every seed, and that each run replays.
+#[track_caller]
+fn assert_verdict(env: &TestEnv, args: &str, verdict: &str) {
+    for seed in seeds() {
+        let run = env.run_json(&format!("test --seed {seed} --verify {args}"));
+        assert_eq!(
+            run["verdict"], verdict,
+            "{args}, seed {seed}: {}",
+            run["summary"]
+        );
+        assert_eq!(run["level"], "exact", "{args}, seed {seed}");
+        assert_eq!(
+            run["warnings"].as_array().and_then(|all| all.first()),
+            None,
+            "{args}"
+        );
+
+        let checks = run["checks"].as_array().expect("checks");
+        let replay = checks
+            .iter()
+            .find(|check| check["name"] == "replay")
+            .expect("a replay");
+        assert_eq!(replay["verdict"], "valid", "{args}, seed {seed}");
+    }
+}

@@ -1,0 +1,153 @@
+//! Races between the handlers of a node.
+
+use serde_json::Value;
+use support::sample;
+use support::test_env::TestEnv;
+
+use super::{assert_verdict, set_up, set_up_native};
+
+const IDS: &str = "-w unique-ids --node-count 1 --concurrency 20 --rate 2000 --time-limit 0.1 \
+                   --recovery 0 --explore";
+
+/// Shrinks a failure of `program`, and returns the switches that remain.
+fn shrink_switches(env: &TestEnv, program: &str) -> Value {
+    env.assert_exits(
+        &format!("splitbrain test {IDS} --seed 1 --out run --bin {program}"),
+        1,
+    );
+    env.assert_prints_with_any_verdict("splitbrain shrink run", "Thread switches forced by");
+    env.assert_prints("splitbrain replay run-shrunk", 1, "identical");
+    env.run_shell("cat run-shrunk/verdict.json").json()["evidence"]["switches"].take()
+}
+
+#[test]
+fn go_nodes() {
+    let Some(env) = set_up_native("go") else {
+        return;
+    };
+    env.assert_succeeds("mkdir locked && sed 24,25d relock/relock.go > locked/main.go");
+    assert_verdict(&env, &format!("{IDS} --bin relock"), "invalid");
+    assert_verdict(&env, &format!("{IDS} --bin unlocked"), "invalid");
+    env.assert_prints("splitbrain replay", 1, "write in unlocked.go:20");
+    assert_verdict(&env, &format!("{IDS} --bin locked"), "valid");
+
+    env.assert_succeeds("mkdir class && mv locked unlocked class");
+    let class = env.run_json("grade unique-ids --item races --all class");
+    assert_eq!(class["submissions"][0]["grade"]["points"], 5);
+    assert_eq!(class["submissions"][1]["grade"]["verdict"], "invalid");
+}
+
+#[test]
+fn python_nodes() {
+    let Some(env) = set_up() else { return };
+    assert_verdict(&env, &format!("{IDS} --bin relock.py"), "invalid");
+    assert_verdict(&env, &format!("{IDS} --bin locked.py"), "valid");
+}
+
+#[test]
+fn c_nodes() {
+    let Some(env) = set_up_native("cc") else {
+        return;
+    };
+    env.assert_succeeds("mkdir ids && cp $FIXTURES/scenarios/threaded_ids.c ids");
+    assert_verdict(&env, &format!("{IDS} --bin ids -- two-sections"), "invalid");
+    assert_verdict(&env, &format!("{IDS} --bin ids -- correct"), "valid");
+    env.assert_prints(
+        &format!("splitbrain test {IDS} --seed 1 --bin ids -- unlocked"),
+        1,
+        "data race",
+    );
+}
+
+#[test]
+fn failed_build_with_the_detector_is_only_a_note() {
+    let Some(env) = set_up_native("cc") else {
+        return;
+    };
+    env.write(
+        "ids/main.c",
+        "#ifdef __SANITIZE_THREAD__\n#error unsupported\n#endif\n",
+    );
+    env.assert_succeeds("cat $FIXTURES/scenarios/threaded_ids.c >> ids/main.c");
+
+    let run = env.run_json(&format!("test {IDS} --seed 1 --bin ids -- correct"));
+
+    assert_eq!(run["verdict"], "valid");
+    assert!(
+        run["warnings"]
+            .to_string()
+            .contains("race detector was not used")
+    );
+}
+
+#[test]
+fn shrunk_go_run_shows_both_goroutines() {
+    let Some(env) = set_up_native("go") else {
+        return;
+    };
+    env.assert_succeeds("go build -o node relock/relock.go");
+
+    let switches = shrink_switches(&env, "./node");
+
+    let shown = switches["shown"].as_array().expect("switches");
+    let race = shown
+        .iter()
+        .find(|switch| switch["kind"] == "goroutine" && switch["place"] == "relock.go:25");
+    assert!(
+        race.expect("the second lock")["meanwhile"]
+            .to_string()
+            .contains("relock.go:2")
+    );
+}
+
+#[test]
+fn shrunk_python_run_keeps_few_switches() {
+    let Some(env) = set_up() else { return };
+    let switches = shrink_switches(&env, "relock.py");
+    assert!(
+        switches["shown"].to_string().contains("relock.py:"),
+        "{switches}"
+    );
+}
+
+#[test]
+fn race_costs_only_its_own_item() {
+    let Some(env) = set_up() else { return };
+    let grade = "grade unique-ids --item alone --item races";
+    assert_eq!(
+        env.run_json(&format!("{grade} --bin locked.py"))["points"],
+        20
+    );
+    assert_eq!(
+        env.run_json(&format!("{grade} --bin relock.py"))["points"],
+        15
+    );
+    env.assert_prints(
+        "splitbrain grade unique-ids --item races --time real --bin locked.py",
+        0,
+        "Warning: threads",
+    );
+}
+
+#[test]
+fn race_is_a_warning_in_gossip_glomers() {
+    let Some(env) = set_up() else { return };
+    let grade = "splitbrain grade gossip-glomers --item 2-races --bin relock.py";
+    env.assert_prints(grade, 0, "Warning: a race");
+    env.assert_prints(&format!("{grade} --strict"), 1, "Duplicate ID");
+
+    env.assert_succeeds("sed -i 's/load() + 1/1/' relock.py");
+    env.assert_prints(grade, 1, "Duplicate ID");
+}
+
+#[test]
+fn reference_nodes_pass_despite_stalls() {
+    let Some(env) = set_up() else { return };
+    let count = if support::is_nightly() { 6 } else { 2 };
+    for workload in sample::select(workloads::workload_names(), 10) {
+        env.assert_succeeds(&format!(
+            "splitbrain test -w {workload} --explore 4 --time-limit 6 --seed 2 --verify \
+             --test-count {count} --bin splitbrain -- node {workload}"
+        ));
+    }
+}
