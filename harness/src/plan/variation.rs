@@ -49,9 +49,18 @@ impl Plan {
         bits % MAX_START_DELAY_NS
     }
 
-    /// Returns the limit on the sum of exploration's long stalls.
+    /// Returns the limit on the sum of exploration's long stalls. A run has none if it sets limits
+    /// that no pause excuses.
     pub(crate) fn stall_budget_ns(&self) -> u64 {
-        (self.options.time_limit * 1e9) as u64 / 4
+        let options = &self.options;
+        let has_limits = options.availability.is_some()
+            || options.max_latency_median.is_some()
+            || options.max_latency_max.is_some();
+        if has_limits {
+            0
+        } else {
+            (options.time_limit * 1e9) as u64 / 4
+        }
     }
 
     /// Returns the thread scheduling policy for virtual time.

@@ -1,12 +1,15 @@
 //! Builds a Go, C or C++ program again, with the race detector of its toolchain.
 
 use super::{BuildOptions, PrepareError, Upload, build};
-use crate::program::{Program, split_entry};
-use crate::sandbox_policy::has_shadow_memory;
+use crate::program::Program;
+use crate::sandbox_policy::{has_dynamic_symbol, has_shadow_memory};
 
 /// ThreadSanitizer's other findings, such as a lock order, also occur in correct programs.
 const TSAN_OPTIONS: &str = "detect_deadlocks=0 report_thread_leaks=0 report_signal_unsafe=0 \
-                            report_destroy_locked=0";
+                            report_destroy_locked=0 allocator_may_return_null=1";
+
+/// The libraries of threads that ThreadSanitizer does not intercept, each with part of a symbol.
+const UNSUPPORTED_THREADS: [(&str, &str); 2] = [("thrd_create", "threads.h"), ("GOMP_", "OpenMP")];
 
 /// The reason why a program runs without the race detector.
 #[derive(Debug, thiserror::Error)]
@@ -15,6 +18,8 @@ pub(crate) enum NoRaceDetector {
     Build(#[from] PrepareError),
     #[error("the project's build ignores CC and CXX")]
     Ignored,
+    #[error("it does not support {0}")]
+    Unsupported(&'static str),
     #[error("it needs address space randomization to be disabled")]
     RandomAddresses,
 }
@@ -22,21 +27,31 @@ pub(crate) enum NoRaceDetector {
 /// Returns a form of `program` that detects data races. Returns the program itself if Splitbrain
 /// has not built it, or if its language has no detector.
 pub(crate) async fn with_race_detector(program: &Program) -> Result<Program, NoRaceDetector> {
-    let Some((copy, Some(entry))) = program.instrumentable_source.as_deref().map(split_entry)
-    else {
+    let Some(origin) = &program.race_build else {
         return Ok(program.clone());
     };
     if !vtime::probe().is_ok_and(|machine| machine.can_disable_aslr) {
         return Err(NoRaceDetector::RandomAddresses);
     }
 
+    for (symbol, feature) in UNSUPPORTED_THREADS {
+        if has_dynamic_symbol(&program.bin, symbol.as_bytes()) {
+            return Err(NoRaceDetector::Unsupported(feature));
+        }
+    }
+
     let options = BuildOptions {
+        build_limit: origin.build_limit_s,
         detects_races: true,
         ..BuildOptions::default()
     };
-    let built = build(&[Upload::new(copy)], "", &options.with_entry(entry)).await?;
-    let is_go = entry.extension().is_some_and(|extension| extension == "go");
-    if !is_go && !has_shadow_memory(&built.bin) {
+    let built = build(
+        &[Upload::new(&origin.copy)],
+        "",
+        &options.with_entry(&origin.entry),
+    )
+    .await?;
+    if !has_shadow_memory(&built.bin) {
         return Err(NoRaceDetector::Ignored);
     }
 

@@ -24,7 +24,7 @@ use super::stage::Stager;
 use super::upload::{MAX_BYTES, MAX_ENTRIES, Upload, walk};
 use crate::diagnose::StopReason;
 use crate::fingerprint::{Fingerprint, ReadBudget, hash_file};
-use crate::program::{Program, join_entry};
+use crate::program::{Program, RaceBuild, join_entry};
 use crate::sandbox_policy::{SUBMISSION_MARKER_EXTENSION, builds_offline, format_flags};
 
 /// Maximum number of archives inside each other.
@@ -276,8 +276,13 @@ impl Workspace {
             .build
             .as_ref()
             .is_some_and(|step| !step.race_env.is_empty());
+        let race_build = RaceBuild {
+            copy: self.root.clone(),
+            entry: recipe.entry.clone(),
+            build_limit_s: options.build_limit,
+        };
         Ok(Program {
-            instrumentable_source: has_detector.then(|| source.bin.clone()),
+            race_build: has_detector.then(|| Box::new(race_build)),
             source: Some(Box::new(source)),
             ..recipe.clone().into_program()?
         })

@@ -60,9 +60,19 @@ pub struct Program {
     /// The source file, directory or archive that this program was prepared from, with the user's
     /// arguments. `None` if the user named the program itself.
     pub source: Option<Box<Self>>,
-    /// `COPY#ENTRY` of a program that can be built again with a race detector.
+    /// The way to build the program again with a race detector, if its language has one.
     #[serde(default)]
-    pub instrumentable_source: Option<PathBuf>,
+    pub race_build: Option<Box<RaceBuild>>,
+}
+
+/// The inputs of a build with a race detector.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct RaceBuild {
+    /// The copy of the project in which the program was built.
+    pub(crate) copy: PathBuf,
+    /// The entry point, relative to `copy`.
+    pub(crate) entry: PathBuf,
+    pub(crate) build_limit_s: u32,
 }
 
 impl Program {

@@ -35,7 +35,7 @@ pub(crate) use files::{
     is_shared, is_within, state_dir, submission_root, user_cache, work_root,
 };
 pub(crate) use grading::{Trust, is_started_by_grader};
-pub(crate) use shadow_memory::has_shadow_memory;
+pub(crate) use shadow_memory::{has_dynamic_symbol, has_shadow_memory};
 pub(crate) use worker::{WorkerAccess, WorkerSettings, find_outward_link};
 
 /// Default of `--memory-limit`.

@@ -206,8 +206,8 @@ fn listed_nodes_start_one_by_one() {
         "splitbrain test store/store.toml --dir store/class/correct --seed 1 --time-limit 1",
     );
 
-    let log = env.stdout("splitbrain log --type node | grep -E 'started|ready' | grep -o 'n[0-2]'");
-    assert_eq!(log, "n2\nn2\nn0\nn0\nn1\nn1\n");
+    let log = env.stdout("splitbrain log --type node | grep started | grep -o 'n[0-2]'");
+    assert_eq!(log, "n2\nn0\nn1\n");
 }
 
 #[test]

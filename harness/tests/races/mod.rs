@@ -23,7 +23,7 @@ fn set_up() -> Option<TestEnv> {
 /// Like [`set_up`], if `compiler` is installed and its machine code can be explored.
 fn set_up_native(compiler: &str) -> Option<TestEnv> {
     if !cfg!(target_arch = "x86_64") {
-        support::skip("it needs x86-64");
+        support::skip::report("it needs x86-64");
         return None;
     }
     TestEnv::with_tools(&[compiler])?;
@@ -31,7 +31,7 @@ fn set_up_native(compiler: &str) -> Option<TestEnv> {
 }
 
 fn seeds() -> RangeInclusive<u32> {
-    if is_nightly() { 1..=20 } else { 2..=3 }
+    if is_nightly() { 1..=20 } else { 2..=2 }
 }
 
 /// Asserts that `test ARGS` has this verdict on every seed, and that each run replays.

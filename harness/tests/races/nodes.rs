@@ -15,8 +15,8 @@ fn shrink_switches(env: &TestEnv, program: &str) -> Value {
         &format!("splitbrain test {IDS} --seed 1 --out run --bin {program}"),
         1,
     );
-    env.assert_prints_with_any_verdict("splitbrain shrink run", "Thread switches forced by");
-    env.assert_prints("splitbrain replay run-shrunk", 1, "identical");
+    env.assert_prints("splitbrain shrink run", 0, "Thread switches forced by");
+    env.assert_prints("splitbrain replay run-shrunk", 0, "identical");
     env.run_shell("cat run-shrunk/verdict.json").json()["evidence"]["switches"].take()
 }
 
@@ -28,7 +28,8 @@ fn go_nodes() {
     env.assert_succeeds("mkdir locked && sed 24,25d relock/relock.go > locked/main.go");
     assert_verdict(&env, &format!("{IDS} --bin relock"), "invalid");
     assert_verdict(&env, &format!("{IDS} --bin unlocked"), "invalid");
-    env.assert_prints("splitbrain replay", 1, "write in unlocked.go:20");
+    env.assert_prints("splitbrain replay", 0, "identical");
+    env.assert_prints("splitbrain log --type node", 0, "unlocked.go:20");
     assert_verdict(&env, &format!("{IDS} --bin locked"), "valid");
 
     env.assert_succeeds("mkdir class && mv locked unlocked class");
@@ -77,6 +78,29 @@ fn failed_build_with_the_detector_is_only_a_note() {
         run["warnings"]
             .to_string()
             .contains("race detector was not used")
+    );
+    env.assert_prints(
+        "splitbrain grade unique-ids --item races --bin ids -- correct",
+        0,
+        "Note: the race",
+    );
+}
+
+#[test]
+fn c11_threads_run_without_the_detector_that_would_crash() {
+    let Some(env) = set_up_native("cc") else {
+        return;
+    };
+    env.write(
+        "ids/main.c",
+        "#include <pthread.h>\n#include <threads.h>\n\
+         #define pthread_create(t, a, f, x) thrd_create(t, (thrd_start_t)f, x)\n",
+    );
+    env.assert_succeeds("cat $FIXTURES/scenarios/threaded_ids.c >> ids/main.c");
+    env.assert_prints(
+        &format!("splitbrain test {IDS} --seed 1 --bin ids -- correct"),
+        0,
+        "threads.h",
     );
 }
 
@@ -133,7 +157,7 @@ fn race_costs_only_its_own_item() {
 fn race_is_a_warning_in_gossip_glomers() {
     let Some(env) = set_up() else { return };
     let grade = "splitbrain grade gossip-glomers --item 2-races --bin relock.py";
-    env.assert_prints(grade, 0, "Warning: a race");
+    env.assert_prints(grade, 0, "Warning: passed");
     env.assert_prints(&format!("{grade} --strict"), 1, "Duplicate ID");
 
     env.assert_succeeds("sed -i 's/load() + 1/1/' relock.py");
@@ -144,7 +168,7 @@ fn race_is_a_warning_in_gossip_glomers() {
 fn reference_nodes_pass_despite_stalls() {
     let Some(env) = set_up() else { return };
     let count = if support::is_nightly() { 6 } else { 2 };
-    for workload in sample::select(workloads::workload_names(), 10) {
+    for workload in sample::select(workloads::workload_names(), 15) {
         env.assert_succeeds(&format!(
             "splitbrain test -w {workload} --explore 4 --time-limit 6 --seed 2 --verify \
              --test-count {count} --bin splitbrain -- node {workload}"

@@ -68,7 +68,7 @@ fn request_that_times_out_during_a_stall_is_excused() {
     let runs = tests["runs"].as_array().expect("runs");
     assert!(
         runs.iter()
-            .any(|run| run["stats"]["ops"]["info"].as_u64() > Some(0))
+            .any(|run| run["stats"]["ops"]["fail"].as_u64() > Some(0))
     );
 }
 
@@ -95,7 +95,7 @@ fn command_runs_verbatim_in_a_copy() {
 
     assert_eq!(env.stdout("cat runs/1/nodes/test.stdout.log"), word);
     assert!(env.file_path("locked.py").exists());
-    env.assert_prints("splitbrain replay runs/1", 1, "identical");
+    env.assert_prints("splitbrain replay runs/1", 0, "identical");
 }
 
 #[test]

@@ -379,9 +379,13 @@ fn standard_checks(
     let crash = problems("crash", ProblemCategory::Crash);
     let progress = Box::new(progress::ProgressCheck::new(scenario, options));
     let start = problems("start", ProblemCategory::Start);
+    // Without a `protocol` check, a storm of datagrams would stop the run and fail nothing.
+    let crash_or_storm = Box::new(
+        problems::ProblemCheck::new("crash", ProblemCategory::Crash, layout).with_storms(),
+    );
     match scenario.transport {
-        None => vec![start, crash],
-        Some(Transport::Adapter) => vec![crash, progress],
+        None => vec![start, crash_or_storm],
+        Some(Transport::Adapter) => vec![crash_or_storm, progress],
         Some(_) if scenario.has_network() => vec![start, crash, protocol, progress],
         Some(_) => vec![protocol, crash, progress],
     }

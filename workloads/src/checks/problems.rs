@@ -21,6 +21,8 @@ const MAX_EVIDENCE: usize = 5;
 #[derive(Debug)]
 pub(super) struct ProblemLog {
     category: ProblemCategory,
+    /// Whether message storms count too.
+    has_storms: bool,
     group_indices: BTreeMap<(Problem, String), usize>,
     groups: Vec<ProblemGroup>,
 }
@@ -36,6 +38,7 @@ impl ProblemLog {
     pub(super) fn new(category: ProblemCategory) -> Self {
         Self {
             category,
+            has_storms: false,
             group_indices: BTreeMap::new(),
             groups: Vec::new(),
         }
@@ -43,10 +46,14 @@ impl ProblemLog {
 
     pub(super) fn on_event(&mut self, event: &Event) {
         if let Some((node, problem)) = as_problem(event)
-            && problem.problem.category() == self.category
+            && self.accepts(problem.problem)
         {
             self.add(&node.node, node.time_ns, problem);
         }
+    }
+
+    fn accepts(&self, problem: Problem) -> bool {
+        problem.category() == self.category || (self.has_storms && problem == Problem::MessageStorm)
     }
 
     fn add(&mut self, node: &str, time_ns: u64, event: &ProblemEvent) {
@@ -136,6 +143,12 @@ impl ProblemCheck {
             notes: BTreeMap::new(),
             crash_loops: CrashLoops::new(layout),
         }
+    }
+
+    /// Lets message storms fail this check too.
+    pub(super) fn with_storms(mut self) -> Self {
+        self.log.has_storms = true;
+        self
     }
 
     /// Returns whether `event` gives this check something to examine.

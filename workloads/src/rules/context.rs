@@ -35,9 +35,23 @@ pub(super) struct RuleContext {
 struct NodeState {
     /// The start and end of the node's last pause. The end is `u64::MAX` while it is paused.
     pause_ns: Option<(u64, u64)>,
+    /// The end of the last long stall of one of its threads.
+    stalled_until_ns: u64,
     /// The delivered messages that the node may not have read yet, each with its sender's entry of
     /// `read_clocks` at the time of sending.
     unread: VecDeque<(MessageMeta, Option<VectorClock>)>,
+}
+
+impl NodeState {
+    /// Starts a pause, or extends one after which the node has had no time to read its messages.
+    fn pause(&mut self, now_ns: u64, end_ns: u64) {
+        match &mut self.pause_ns {
+            Some((_, last_end_ns)) if now_ns.saturating_sub(*last_end_ns) <= MAX_READ_DELAY_NS => {
+                *last_end_ns = end_ns.max(*last_end_ns);
+            }
+            _ => self.pause_ns = Some((now_ns, end_ns)),
+        }
+    }
 }
 
 impl RuleContext {
@@ -104,34 +118,25 @@ impl RuleContext {
         }
     }
 
-    /// Updates a node's state when it is paused, resumed or killed.
+    /// Updates a node's state when it is paused, stalled, resumed or killed.
     pub(super) fn on_node_event(&mut self, node: ParticipantId, kind: &NodeEventKind) {
-        let Some(NodeState { pause_ns, unread }) = self.nodes.get_mut(node) else {
+        let Some(state) = self.nodes.get_mut(node) else {
             return;
         };
 
         match kind {
-            NodeEventKind::Paused => *pause_ns = Some((self.now_ns, u64::MAX)),
+            NodeEventKind::Paused => state.pause(self.now_ns, u64::MAX),
             NodeEventKind::Stalled { duration_ns, .. } => {
                 let end_ns = self.now_ns.saturating_add(*duration_ns);
-                match pause_ns {
-                    Some((_, last_end_ns))
-                        if self.now_ns.saturating_sub(*last_end_ns) <= MAX_READ_DELAY_NS =>
-                    {
-                        *last_end_ns = end_ns.max(*last_end_ns);
-                    }
-                    _ => *pause_ns = Some((self.now_ns, end_ns)),
-                }
+                state.stalled_until_ns = state.stalled_until_ns.max(end_ns);
+                state.pause(self.now_ns, end_ns);
             }
             NodeEventKind::Resumed => {
-                if let Some((_, end_ns)) = pause_ns {
-                    *end_ns = self.now_ns;
+                if let Some((_, end_ns)) = &mut state.pause_ns {
+                    *end_ns = self.now_ns.max(state.stalled_until_ns);
                 }
             }
-            NodeEventKind::Killed => {
-                *pause_ns = None;
-                unread.clear();
-            }
+            NodeEventKind::Killed => *state = NodeState::default(),
             _ => {}
         }
     }

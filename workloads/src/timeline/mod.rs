@@ -24,6 +24,10 @@ pub use service::has_server_response;
 /// The time that nodes get after a fault, to elect a leader or to catch up.
 pub const GRACE_NS: u64 = 10_000_000_000;
 
+/// The same time after a stall, as a multiple of its length. Most stalls are too short to make any
+/// timeout expire, and must not excuse the rest of the run.
+const STALL_GRACE_FACTOR: u64 = 10;
+
 /// The faults that have affected a run so far. Uses memory linear in their number.
 #[derive(Debug, Default)]
 pub struct FaultTimeline {
@@ -36,6 +40,8 @@ pub struct FaultTimeline {
     active: Vec<usize>,
     /// The indices of the other faults, in the order of their ends.
     healed: Vec<usize>,
+    /// The latest time until which one of those excuses anything.
+    healed_grace_end_ns: u64,
     /// The end time and the index of each active stall. No event marks its end.
     stalls: BTreeSet<(u64, usize)>,
     disks: DiskDamage,
@@ -59,9 +65,15 @@ pub(crate) struct FaultWindow {
     pub(crate) start_ns: u64,
     /// `None` while the fault is active.
     pub(crate) end_ns: Option<u64>,
+    grace_ns: u64,
 }
 
 impl FaultWindow {
+    /// Returns the time until which the fault excuses anything, as far as is known at `now_ns`.
+    fn grace_end_ns(&self, now_ns: u64) -> u64 {
+        self.end_ns.unwrap_or(now_ns).saturating_add(self.grace_ns)
+    }
+
     /// Returns whether the fault is part of the plan, unlike a stall.
     pub(crate) fn is_planned(&self) -> bool {
         self.id.is_some()
@@ -122,6 +134,7 @@ impl FaultTimeline {
                 ..FaultSpec::new(Fault::Pause, nodes.to_vec())
             },
             start_ns: self.now_ns,
+            grace_ns: duration_ns.saturating_mul(STALL_GRACE_FACTOR).min(GRACE_NS),
             end_ns: None,
         });
     }
@@ -132,8 +145,7 @@ impl FaultTimeline {
         {
             self.stalls.pop_first();
             self.active.retain(|&active| active != index);
-            self.windows[index].end_ns = Some(end_ns);
-            self.healed.push(index);
+            self.heal(index, end_ns);
         }
     }
 
@@ -143,6 +155,7 @@ impl FaultTimeline {
             id: Some(fault.id),
             spec: FaultSpec::clone(&fault.spec),
             start_ns: fault.time_ns,
+            grace_ns: GRACE_NS,
             end_ns: None,
         });
     }
@@ -156,7 +169,13 @@ impl FaultTimeline {
         let Some(position) = position else { return };
 
         let index = self.active.remove(position);
-        self.windows[index].end_ns = Some(fault.time_ns);
+        self.heal(index, fault.time_ns);
+    }
+
+    fn heal(&mut self, index: usize, end_ns: u64) {
+        let window = &mut self.windows[index];
+        window.end_ns = Some(end_ns);
+        self.healed_grace_end_ns = self.healed_grace_end_ns.max(window.grace_end_ns(end_ns));
         self.healed.push(index);
     }
 
@@ -197,6 +216,7 @@ impl FaultTimeline {
     /// Iterates over the faults that can excuse something that began at `time_ns` and ends now.
     pub(crate) fn excuses(&self, time_ns: u64) -> impl Iterator<Item = &FaultWindow> {
         self.since(time_ns.saturating_sub(GRACE_NS))
+            .filter(move |window| window.grace_end_ns(u64::MAX) > time_ns)
     }
 
     /// Returns the latest time at which a fault was active, or a damaged node was out of service.
@@ -216,7 +236,13 @@ impl FaultTimeline {
         if self.permanent.loses_messages {
             return u64::MAX;
         }
-        self.last_fault_ns()
-            .map_or(0, |last_ns| last_ns.saturating_add(GRACE_NS))
+        let mut until_ns = self.healed_grace_end_ns;
+        for &index in &self.active {
+            until_ns = until_ns.max(self.windows[index].grace_end_ns(self.now_ns));
+        }
+        if let Some(outage_ns) = self.disks.last_outage_ns(self.now_ns) {
+            until_ns = until_ns.max(outage_ns.saturating_add(GRACE_NS));
+        }
+        until_ns
     }
 }

@@ -122,8 +122,34 @@ proptest! {
 
         let faults = timeline.since(since_s * SECOND_NS);
 
-        let mut actual: Vec<usize> = faults.map(|window| window.id).collect();
+        let mut actual: Vec<usize> = faults.filter_map(|window| window.id).collect();
         actual.sort_unstable();
         prop_assert_eq!(actual, expected);
     }
+}
+
+#[test]
+fn stall_excuses_in_proportion_to_its_length() {
+    let event = |time_ns, kind| {
+        Event::Node(crate::event::NodeEvent {
+            time_ns,
+            node: "n0".into(),
+            kind,
+        })
+    };
+    let mut timeline = FaultTimeline::default();
+    timeline.on_event(&event(
+        100,
+        NodeEventKind::Stalled {
+            duration_ns: 5,
+            nodes: vec!["n0".to_owned()],
+        },
+    ));
+    assert!(timeline.is_active());
+
+    timeline.on_event(&event(200, NodeEventKind::Leader));
+    assert!(!timeline.is_active());
+    assert_eq!(timeline.excused_until_ns(), 155);
+    assert!(timeline.excuses(154).any(|stall| stall.targets("n0")));
+    assert_eq!(timeline.excuses(155).count(), 0);
 }

@@ -101,15 +101,17 @@ impl Grader<'_> {
 
         if request.clock.is_virtual() {
             let explored = self.run_or_reuse(request.clone()).await?;
-            if explored.verdict != Verdict::Invalid || !request.options.lenient || self.interrupted
-            {
+            if explored.verdict == Verdict::Valid || !request.options.lenient || self.interrupted {
+                if !explored.warnings.is_empty() {
+                    *warning = Some(format!("Note: {}.", explored.warnings.join("; ")));
+                }
                 return Ok(explored);
             }
             // The next run replaces its files.
             self.finished_runs
                 .retain(|(_, run)| run.run_dir != explored.run_dir);
             *warning = Some(format!(
-                "Warning: a race, which --strict shows and treats as a failure. {}",
+                "Warning: passed only without thread switches, and --strict shows why. {}",
                 explored.summary
             ));
         } else {

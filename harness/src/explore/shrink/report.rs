@@ -120,11 +120,18 @@ fn size_to_json(size: PlanSize) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::explore::shrink::TrialOutcome;
+    use crate::explore::shrink::{OperationId, RunTrace, TrialOutcome};
     use crate::plan::echo_options;
     use workloads::RunOptions;
     use workloads::fault::Fault;
     use workloads::random::Seed;
+
+    fn trace(operations: Vec<OperationId>) -> RunTrace {
+        RunTrace {
+            operations,
+            switches: Vec::new(),
+        }
+    }
 
     #[test]
     fn summary_reports_reduction_and_limits() {
@@ -137,7 +144,7 @@ mod tests {
         let plan =
             Plan::generate(vec!["node".to_owned()], Seed(3), options).expect("valid options");
 
-        let mut shrinker = Shrinker::new(plan, vec![(0, 0), (1, 0)]);
+        let mut shrinker = Shrinker::new(plan, trace(vec![(0, 0), (1, 0)]));
         insta::assert_snapshot!(format_summary(&shrinker, true));
 
         assert!(shrinker.shrink(|_, _| Some(TrialOutcome::NotReproduced)));
@@ -148,9 +155,9 @@ mod tests {
             ""
         );
 
-        let mut shrinker = Shrinker::new(shrinker.best().clone(), vec![(0, 0), (1, 0)]);
+        let mut shrinker = Shrinker::new(shrinker.best().clone(), trace(vec![(0, 0), (1, 0)]));
         let cancel_after_one_run = |_: &Plan, state: &Shrinker| {
-            (state.run_count() == 0).then(|| TrialOutcome::Reproduced(vec![(0, 0)]))
+            (state.run_count() == 0).then(|| TrialOutcome::Reproduced(trace(vec![(0, 0)])))
         };
         assert!(!shrinker.shrink(cancel_after_one_run));
         insta::assert_snapshot!(format_summary(&shrinker, false));

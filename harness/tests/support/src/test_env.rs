@@ -302,9 +302,14 @@ fn assert_documented_exit(command: &str, documented_output: &str, output: &Outpu
     ];
 
     let is_test = TESTS.iter().any(|prefix| command.starts_with(prefix));
+    // After several runs, the last line has the verdict.
+    let report = match output.stdout.lines().last() {
+        Some(summary) if summary.contains(": stopped at run ") => summary,
+        _ => &output.stdout,
+    };
     if documented_output.is_empty() {
         assert!(output.is_success(), "{command}: {output}");
-    } else if is_test && let Some(exit_code) = exit_code_of_report(&output.stdout) {
+    } else if is_test && let Some(exit_code) = exit_code_of_report(report) {
         assert_eq!(output.exit_code, Some(exit_code), "{command}: {output}");
     }
 }

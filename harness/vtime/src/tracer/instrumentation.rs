@@ -14,6 +14,9 @@ use crate::sys::trace::{self, Tid};
 /// The hits that a process may have at first. A short test is thus explored completely.
 const MAX_CREDIT: i64 = 2_000;
 
+/// The first part of that credit, during which no operation at all is missed.
+const STEP_CREDIT: i64 = 300;
+
 /// The hits that a process earns with [`REFILL_CALLS`] system calls. They come all at once, so that
 /// a whole request is seen.
 const REFILL_CREDIT: i64 = 100;
@@ -138,6 +141,12 @@ impl Breakpoints {
                 self.patch(tid, site, BREAKPOINT);
             }
         }
+    }
+
+    /// Returns whether a breakpoint may be put back at once, which takes a single step. Otherwise,
+    /// a loop with only one site stops only in its first iteration.
+    pub(super) fn can_afford_step(&self) -> bool {
+        self.credit > MAX_CREDIT - STEP_CREDIT
     }
 
     /// Returns whether a suspended thread will come back to `site`.

@@ -127,7 +127,8 @@ fn step(world: &mut World, id: ThreadId, count: usize) -> Option<()> {
     for _ in 0..count {
         trace::single_step(world.thread(id).tid, 0);
         let has_stepped = world.wait_for_signal(id, libc::SIGTRAP);
-        if !has_stepped {
+        // The instruction may have been a breakpoint of exploration.
+        if !has_stepped || world.on_breakpoint(id).is_some() {
             return None;
         }
     }

@@ -291,10 +291,6 @@ impl World {
     pub(super) fn wait_for_signal(&mut self, id: ThreadId, signal: i32) -> bool {
         let thread = self.thread(id);
         match self.next_stop(thread.process, thread.tid) {
-            // A single step can run into a breakpoint.
-            Some(Stop::Signal(libc::SIGTRAP)) if signal == libc::SIGTRAP => {
-                return self.on_breakpoint(id).is_none();
-            }
             Some(stop) if stop == Stop::Signal(signal) => return true,
             // A blocked call with fixups reports its exit first. If the thread went on from there,
             // it would block again at once, and virtual time would never advance.

@@ -45,9 +45,21 @@ pub(super) fn add_sites(image: &Image<'_>, found: &mut SyncSites) -> Option<()> 
         .map(|function| function.address)
         .collect();
     let standard: BTreeSet<_> = STANDARD_PACKAGES.split(' ').map(str::as_bytes).collect();
+    let runtime_file = module.file_of(&preempt)?;
+    let standard_dir = &runtime_file[..memchr::memmem::rfind(runtime_file, b"runtime/")?];
 
     for function in module.functions() {
-        if top_package(function.name).is_none_or(|package| standard.contains(package)) {
+        // A module of the user may have a name such as `database`.
+        let is_elsewhere = || {
+            module
+                .file_of(&function)
+                .is_some_and(|path| path.starts_with(b"/") && !path.starts_with(standard_dir))
+        };
+        let is_own = match top_package(function.name) {
+            None | Some(b"runtime" | b"internal" | b"reflect" | b"sync") => false,
+            Some(package) => !standard.contains(package) || is_elsewhere(),
+        };
+        if !is_own {
             continue;
         }
 

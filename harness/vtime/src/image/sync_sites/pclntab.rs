@@ -144,6 +144,18 @@ impl<'a> Module<'a> {
         })
     }
 
+    /// Returns the path of the file in which a function starts.
+    pub(super) fn file_of(&self, function: &Function<'_>) -> Option<&'a [u8]> {
+        let start = read_u32(function.fields, FILES_FIELD)?;
+        let files = ValueTable::decode(self.values.get(start..)?, 1)?;
+        self.file(read_u32(function.fields, UNIT_FIELD)?, files.get(0))
+    }
+
+    fn file(&self, unit: usize, number: i32) -> Option<&'a [u8]> {
+        let index = unit + usize::try_from(number).ok()?;
+        name_at(self.files, read_u32(self.units, 4 * index)?)
+    }
+
     /// Decodes the tables of a function.
     pub(super) fn instructions(&self, function: &Function<'_>) -> Option<Instructions<'_>> {
         let field = |offset| read_u32(function.fields, offset);
@@ -186,8 +198,7 @@ impl Instructions<'_> {
 
     /// Returns the path of the instruction's source file.
     pub(super) fn file(&self, offset: u32) -> Option<&[u8]> {
-        let index = self.unit + usize::try_from(self.files.get(offset)).ok()?;
-        name_at(self.module.files, read_u32(self.module.units, 4 * index)?)
+        self.module.file(self.unit, self.files.get(offset))
     }
 
     pub(super) fn line(&self, offset: u32) -> i32 {

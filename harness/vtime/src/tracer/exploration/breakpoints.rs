@@ -222,7 +222,9 @@ impl World {
         }
 
         // The runtime can switch to a waiting goroutine without any stop.
-        if matches!(hit.actor, Actor::Goroutine(_)) && breakpoints.is_awaited(hit.site) {
+        let is_needed =
+            matches!(hit.actor, Actor::Goroutine(_)) && breakpoints.is_awaited(hit.site);
+        if is_needed || breakpoints.can_afford_step() {
             trace::single_step(hit.tid, 0);
             let has_stepped = self.wait_for_signal(hit.id, libc::SIGTRAP);
             if !has_stepped {

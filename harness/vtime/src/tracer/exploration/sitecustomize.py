@@ -5,6 +5,9 @@ jump, and after a call of C code. Older versions do so there too. This hook swit
 and traces nothing until the program starts a thread.
 """
 import _thread, os, sys
+
+# A test may replace these with mocks.
+from builtins import any, bytearray, hash, len, list
 from os import preadv
 
 HOOK_FD = 0x70646200
@@ -58,9 +61,10 @@ class Tracer:
 
     def on_call(self, frame, event, argument):
         self.python_calls += 1
+        has_traced_caller = self.is_traced(frame.f_back)
         if file_names.get(frame.f_code.co_filename) != "" and self.trace_frame(frame):
             shown = frame
-        elif frame.f_back and frame.f_back.f_trace:
+        elif has_traced_caller:
             shown = frame.f_back
         else:
             return None
@@ -68,6 +72,12 @@ class Tracer:
         if not frame.f_code.co_flags & RESUMABLE:
             self.on_switch_point(frame, shown)
         return frame.f_trace
+
+    def is_traced(self, caller):
+        """Resumes the tracing of a long-lived frame, which earns credit with the calls that it makes."""
+        if not caller or file_names.get(caller.f_code.co_filename) == "":
+            return False
+        return caller.f_trace or self.trace_frame(caller)
 
     def trace_frame(self, frame):
         """Traces the instructions of a frame, unless it is in a library or has no credit."""
