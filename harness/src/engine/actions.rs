@@ -1,6 +1,7 @@
 //! Carries out the actions of the parts. This is the only path from one part to another.
 
 use protocol::Service;
+use vtime::SocketEvent;
 use workloads::event::DropReason;
 
 use super::clients::ClientAction;
@@ -96,6 +97,18 @@ impl Engine<'_> {
                 }
             }
         }
+    }
+
+    pub(super) fn on_socket_event(&mut self, node: usize, event: SocketEvent) {
+        let cx = &mut self.cx;
+        if let SocketEvent::Datagram(datagram) | SocketEvent::LoopbackDatagram(_, datagram) = &event
+        {
+            let ops = self.clients.op_count();
+            self.storm
+                .check_datagram(cx, &self.router, node, datagram, ops);
+        }
+        self.connections
+            .on_socket_event(cx, &mut self.router, &self.nodes[node], event);
     }
 
     /// Passes on the queued events of the connections, in order.

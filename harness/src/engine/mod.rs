@@ -393,17 +393,7 @@ impl<'a> Engine<'a> {
             Input::Exited(node, exit) => self.on_node_exited(node, exit),
             Input::NotReading(node) => self.on_node_stdin_full(node),
             Input::Computing(node, computation) => self.on_node_computing(node, computation),
-            Input::Socket(node, event) => {
-                if let SocketEvent::Datagram(datagram)
-                | SocketEvent::LoopbackDatagram(_, datagram) = &event
-                {
-                    let ops = self.clients.op_count();
-                    self.storm
-                        .check_datagram(cx, &self.router, node, datagram, ops);
-                }
-                self.connections
-                    .on_socket_event(cx, &mut self.router, &nodes[node], event);
-            }
+            Input::Socket(node, event) => self.on_socket_event(node, event),
             Input::Sync(node, end_ns) => self.nemesis.on_sync(cx, node, end_ns),
             Input::ChangesLost(node, changes) => nemesis::record_lost_changes(cx, node, &changes),
             Input::DiskFault(node, hit) => self.on_disk_hit(node, hit),

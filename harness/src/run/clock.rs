@@ -80,7 +80,7 @@ pub(super) fn select_clock(
         seed: plan.environment_seed().stream("entropy").next_u64(),
         schedule: plan.thread_schedule(),
         switches: plan.switches.clone(),
-        stall_budget_ns: plan.stall_budget_ns(),
+        stall_budget_ns: Some(plan.stall_budget_ns()),
         stagger_nodes: true,
         simulates_disks: plan.simulates_disks(),
         ..Settings::default()

@@ -22,7 +22,7 @@ fn set_up() -> Option<TestEnv> {
 
 /// Like [`set_up`], if `compiler` is installed and its machine code can be explored.
 fn set_up_native(compiler: &str) -> Option<TestEnv> {
-    if !cfg!(target_arch = "x86_64") {
+    if std::env::consts::ARCH != "x86_64" {
         support::skip::report("it needs x86-64");
         return None;
     }

@@ -89,9 +89,13 @@ fn wall_clock_starts_at_any_fraction_of_a_second() {
 #[test]
 fn command_runs_verbatim_in_a_copy() {
     let Some(env) = set_up() else { return };
+    let script = r#"rm locked.py && printf %s "$0"; false"#;
     let word = r#"{node} {{a}} ${b} "\"#;
 
-    env.assert_exits(&format!("splitbrain test --out runs/1 -- sh -c 'rm locked.py && printf %s \"$0\"; false' '{word}'"), 1);
+    env.assert_exits(
+        &format!("splitbrain test --out runs/1 -- sh -c '{script}' '{word}'"),
+        1,
+    );
 
     assert_eq!(env.stdout("cat runs/1/nodes/test.stdout.log"), word);
     assert!(env.file_path("locked.py").exists());

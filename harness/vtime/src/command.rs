@@ -24,8 +24,9 @@ pub struct Settings {
     /// The only switches that exploration may make, as [`crate::Switch::stall_ns`] by
     /// [`crate::Switch::id`]. With `None`, the seed chooses them.
     pub switches: Option<BTreeMap<u64, TimeNs>>,
-    /// Limit on the sum of all long stalls. See [`EventKind::Stall`].
-    pub stall_budget_ns: TimeNs,
+    /// Limit on the sum of all long stalls. See [`EventKind::Stall`]. With `None`, exploration takes
+    /// no time: threads only yield, and only at system calls.
+    pub stall_budget_ns: Option<TimeNs>,
     /// Number of CPUs reported to programs. They always run on a single CPU.
     pub visible_cpus: u32,
     /// Always polls descriptors by injecting system calls into the tracee, as if `pidfd_getfd` were
@@ -49,7 +50,7 @@ impl Default for Settings {
             seed: 0,
             schedule: SchedulingPolicy::Fair,
             switches: None,
-            stall_budget_ns: 0,
+            stall_budget_ns: None,
             visible_cpus: 1,
             force_injected_polls: false,
             lookahead_ns: 1_000_000,

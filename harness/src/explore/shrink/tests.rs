@@ -184,7 +184,7 @@ fn summaries_list_every_reduction() {
     operations: 500 > 2, 24 runs
     fault duration: 26.632 s > 0.001 s, 1 runs
     network: 20 ms exponential, 5% lost > default, 1 runs
-    thread schedule: explored, 1 in 8 > fair, 1 runs
+    thread switches: 0 > fair schedule, 1 runs
     ");
 }
 

@@ -49,7 +49,7 @@ impl World {
             );
             return;
         };
-        if self.is_exploring()
+        if self.may_stall()
             && let Some(entry) = auxiliary_value(&stack, libc::AT_ENTRY)
         {
             self.thread_process_mut(id).instrumentation = Instrumentation::Pending { entry };
@@ -133,7 +133,7 @@ impl World {
         let after_name = stack.args.len().min(1);
         stack.args.splice(after_name..after_name, added);
         if runtimes::from_name(&program) == Runtime::Python {
-            if self.is_exploring() {
+            if self.may_stall() {
                 self.add_python_hook(&mut stack.env);
             }
             self.debugger

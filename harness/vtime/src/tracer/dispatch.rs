@@ -28,7 +28,7 @@ impl World {
             "only one thread runs at a time"
         );
         debug_assert_eq!(self.thread(id).state, ThreadState::Ready);
-        if self.is_exploring() {
+        if self.may_stall() {
             let is_delayed = self.try_delay_wakeup(id);
             if is_delayed {
                 return;

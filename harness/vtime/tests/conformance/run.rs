@@ -257,6 +257,17 @@ pub(crate) fn run_in_all_modes(name: &str, args: &[&str]) -> Option<RunOutput> {
             "schedule {seed}"
         );
         assert_eq!(explored.diagnostics, output.diagnostics, "schedule {seed}");
+
+        // Stalls change the measured times, but must neither break a program nor its replay.
+        let stalling = Settings {
+            stall_budget_ns: Some(0),
+            ..settings
+        };
+        assert_eq!(
+            run_twice(&stalling, &command).exit_status(0),
+            output.exit_status(0),
+            "stalls {seed}"
+        );
     }
     Some(output)
 }

@@ -37,7 +37,7 @@ impl Explorer {
             SchedulingPolicy::Explore { seed, .. } => seed,
         };
         Self {
-            lengths: StallLengths::new(seed, settings.stall_budget_ns),
+            lengths: StallLengths::new(seed, settings.stall_budget_ns.unwrap_or(0)),
             log: SwitchLog::default(),
             executables: breakpoints::SiteCache::default(),
         }
@@ -78,6 +78,11 @@ impl World {
 
     pub(super) fn is_exploring(&self) -> bool {
         self.settings.schedule != SchedulingPolicy::Fair
+    }
+
+    /// Returns whether exploration stalls threads, which all switches at locks need.
+    pub(super) fn may_stall(&self) -> bool {
+        self.is_exploring() && self.settings.stall_budget_ns.is_some()
     }
 
     /// Decides whether the thread yields after the system call `number`, which may have a `path`.
