@@ -85,6 +85,11 @@ impl TreeCopier {
             } else if kind.is_symlink() {
                 symlink(fs::read_link(&source)?, &target)?;
             } else if kind.is_file() {
+                if entry.metadata()?.len() > self.remaining_bytes {
+                    let message =
+                        format!("the directory is larger than {} GiB", MAX_COPY_BYTES >> 30);
+                    return Err(io::Error::new(io::ErrorKind::InvalidData, message));
+                }
                 let copied_bytes = copy_file(&source, &target, self.remaining_bytes)?;
                 self.remaining_bytes = self.remaining_bytes.saturating_sub(copied_bytes);
             }

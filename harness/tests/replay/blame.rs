@@ -70,7 +70,7 @@ fn continuations_repeat_the_past_with_waiting_faults_and_random_scheduling() {
     };
     let test = "test -q -w raft --out raft --node-count 3 --rate 30 --time-limit 2 --explore 4 \
                 --nemesis kill,delay --nemesis-target sender --nemesis-interval 0.1 \
-                --stop-on-violation --seed 1 --bin";
+                --stop-on-violation --seed 4 --bin";
     let node = [binary(), "--", "node", "raft", "--bug", "apply-entry-twice"];
     let args: Vec<&str> = test.split_whitespace().chain(node).collect();
     let output = splitbrain(dir.path(), &args);

@@ -43,8 +43,10 @@ pub(crate) struct ProgramArgs {
     #[arg(long, value_name = "PATH")]
     pub(crate) bin: Option<PathBuf>,
 
-    /// Arguments for the node program. For `test` without --bin and a workload, a command to run
-    /// as a test, in a copy of the current directory.
+    /// Arguments for the node program.
+    ///
+    /// For `test` without --bin and a workload, a command to run as a test, in a copy of the
+    /// current directory.
     #[arg(last = true, value_name = "ARGS")]
     pub(crate) args: Vec<String>,
 

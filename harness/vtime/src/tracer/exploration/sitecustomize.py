@@ -7,19 +7,24 @@ and traces nothing until the program starts a thread.
 import _thread, os, sys
 
 # A test may replace these with mocks.
-from builtins import any, bytearray, hash, len, list
+from builtins import any, bytearray, hasattr, hash, len, list, type
 from os import preadv
 
 HOOK_FD = 0x70646200
 START, SWITCH, OVERTAKERS = range(100, 103)
 LIBRARIES = ("/lib/python", "/lib64/python", "-packages/", "<frozen", "sitecustomize.py")
-CALLS = "CALL CALL_KW CALL_METHOD CALL_FUNCTION CALL_FUNCTION_KW CALL_FUNCTION_EX"
+CALLS = "CALL CALL_METHOD CALL_FUNCTION CALL_FUNCTION_KW CALL_FUNCTION_EX"
 JUMPS = "JUMP_BACKWARD JUMP_ABSOLUTE POP_JUMP_BACKWARD_IF_TRUE POP_JUMP_BACKWARD_IF_FALSE"
 # The flags of generators and coroutines, which do not always check for a switch when they resume.
 RESUMABLE = 0x20 | 0x80 | 0x200
 # Tracing is slow. A function may use this many instructions, and earns more with each call.
 FIRST_CREDIT, CREDIT_PER_CALL, MAX_DEBT = 10_000, 4, 500
 MAX_VISITS = 24
+# With sys.monitoring, an instruction is sampled after this many events, and later ignored.
+UNSAMPLED_EVENTS, MAX_EVENTS = 500, 100_000
+# Python 3.12 can crash if a trace function follows instructions, and has a better interface.
+HAS_MONITORING = hasattr(sys, "monitoring")
+TOOL_ID = 4
 
 call_opcodes, jump_opcodes = set(), set()
 # The short name of each file, or "" for a library.
@@ -29,6 +34,8 @@ credits = {}
 # For each suspended thread, the lines that others have passed.
 suspended = {}
 thread_count = 0
+this_thread = _thread._local()
+event_counts = {}
 
 
 def request(kind, text):
@@ -55,9 +62,10 @@ class Tracer:
         self.visits = {}
 
     def start(self):
-        # Python 3.12 reports instructions only if a frame has asked for them beforehand.
-        sys._getframe().f_trace_opcodes = True
-        sys.settrace(self.on_call)
+        if HAS_MONITORING:
+            this_thread.tracer = self
+        else:
+            sys.settrace(self.on_call)
 
     def on_call(self, frame, event, argument):
         self.python_calls += 1
@@ -140,16 +148,63 @@ class Tracer:
             request(OVERTAKERS, "\n".join(visits))
 
 
+def on_event(code, offset, is_switch_point):
+    """Handles an event of sys.monitoring, on behalf of its callback."""
+    frame = sys._getframe(2)
+    if not file_name(frame):
+        return sys.monitoring.DISABLE
+
+    key = code.co_filename, code.co_firstlineno, offset, is_switch_point
+    count = event_counts[key] = event_counts.get(key, 0) + 1
+    if is_switch_point and count % (1 + count // UNSAMPLED_EVENTS) == 0 and hasattr(this_thread, "tracer"):
+        this_thread.tracer.on_switch_point(frame, frame)
+    return sys.monitoring.DISABLE if count > MAX_EVENTS else None
+
+
+def start_monitoring():
+    import atexit
+    from types import FunctionType, MethodType
+
+    def on_start(code, offset):
+        return on_event(code, offset, True)
+
+    def on_jump(code, offset, target):
+        return on_event(code, offset, target < offset and code.co_code[offset] in jump_opcodes)
+
+    def on_call(code, offset, callee, argument):
+        """Stands for the start of the callee, which may be in a library."""
+        function = callee.__func__ if type(callee) is MethodType else callee
+        return on_event(code, offset, type(function) is FunctionType and not function.__code__.co_flags & RESUMABLE)
+
+    def on_c_return(code, offset, callee, argument):
+        # This event is disabled together with its call.
+        on_event(code, offset, True)
+
+    monitoring, events = sys.monitoring, sys.monitoring.events
+    if monitoring.get_tool(TOOL_ID):
+        return
+    monitoring.use_tool_id(TOOL_ID, "splitbrain")
+    monitoring.register_callback(TOOL_ID, events.PY_START, on_start)
+    monitoring.register_callback(TOOL_ID, events.JUMP, on_jump)
+    monitoring.register_callback(TOOL_ID, events.CALL, on_call)
+    monitoring.register_callback(TOOL_ID, events.C_RETURN, on_c_return)
+    monitoring.set_events(TOOL_ID, events.PY_START | events.JUMP | events.CALL)
+    atexit.register(monitoring.set_events, TOOL_ID, 0)
+
+
 def trace_first_thread():
     import atexit, opcode
 
     for names, opcodes in (CALLS, call_opcodes), (JUMPS, jump_opcodes):
         opcodes.update(opcode.opmap[name] for name in names.split() if name in opcode.opmap)
-    atexit.register(sys.settrace, None)
 
     tracer = Tracer()
+    if HAS_MONITORING:
+        tracer.start()
+        start_monitoring()
     # A debugger or a coverage tool takes precedence.
-    if sys.gettrace() is None:
+    elif sys.gettrace() is None:
+        atexit.register(sys.settrace, None)
         tracer.start()
         frame = sys._getframe()
         while frame:
