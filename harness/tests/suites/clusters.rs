@@ -6,11 +6,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 use support::is_nightly;
 use support::test_env::{NODES_DIR, TestEnv};
-use workloads::suite::{Suite, built_in};
+use workloads::suite::{ItemKind, Suite, built_in};
 
 use crate::scenarios::fixture::suite_scenarios;
 
 const SUITES: [&str; 4] = ["quorum-kv", "quorum-kv-http", "gossip-max", "static-files"];
+
+/// Stands in for the shell command of `quorum-kv-overlap`, which the tests replace.
+const OVERLAPPING_CLIENTS: &str =
+    "import os\nif all(os.fork() for _ in range(3)): [os.wait() for _ in range(3)]\n";
 
 fn load_suite(name: &str) -> Suite {
     built_in(name).expect("built in").parse().expect("a suite")
@@ -47,13 +51,31 @@ fn run_item(env: &TestEnv, suite: &Suite, id: &str, replacements: &[(String, Str
         };
 
         let mut program = env.stdout(&format!("cat {source}"));
+        if id == "races" && dir == "client" {
+            program.insert_str(0, OVERLAPPING_CLIENTS);
+        }
         for (old, new) in replacements {
             program = program.replace(old, new);
         }
         env.write(&format!("work/{dir}/main.py"), &program);
     }
 
-    env.run_json("test ./scenario.toml --dir work --seed 1")["verdict"].clone()
+    let flags = item_flags(suite, id);
+    env.run_json(&format!("test ./scenario.toml --dir work --seed 1 {flags}"))["verdict"].clone()
+}
+
+/// Returns the flags for the options that an item adds to its scenario.
+fn item_flags(suite: &Suite, id: &str) -> String {
+    let item = suite
+        .items
+        .iter()
+        .find(|item| item.id == id)
+        .expect("an item");
+    let ItemKind::Run(run) = &item.kind else {
+        panic!("{id} is not a run")
+    };
+    let scenario = item.network_scenario().expect("a scenario");
+    run.options.to_arguments(&scenario.options).join(" ")
 }
 
 #[test]
@@ -81,7 +103,7 @@ fn every_item_has_a_requirement_and_every_requirement_a_bug() {
 #[test]
 #[ignore = "slow"]
 fn each_item_passes_the_correct_program_and_catches_its_bugs() {
-    let Some(env) = TestEnv::with_any_clock() else {
+    let Some(env) = TestEnv::new() else {
         return;
     };
     let count = if is_nightly() { SUITES.len() } else { 1 };

@@ -24,8 +24,8 @@ pub struct Settings {
     /// The only switches that exploration may make, as [`crate::Switch::stall_ns`] by
     /// [`crate::Switch::id`]. With `None`, the seed chooses them.
     pub switches: Option<BTreeMap<u64, TimeNs>>,
-    /// Limit on the sum of all long stalls. See [`EventKind::Stall`]. With `None`, exploration takes
-    /// no time: threads only yield, and only at system calls.
+    /// Limit on the sum of all long stalls. See [`EventKind::Stall`]. With `None`, exploration
+    /// takes no time: threads only yield, and only at system calls.
     pub stall_budget_ns: Option<TimeNs>,
     /// Number of CPUs reported to programs. They always run on a single CPU.
     pub visible_cpus: u32,
