@@ -12,7 +12,8 @@ use crate::workload::{CheckKind, Workload};
 
 const ID: &str = "races";
 
-/// Returns the item, if a model describes the state that the workload's requests share.
+/// Returns the item, if requests overlap on a node, and a model describes the state that they
+/// share.
 pub(super) fn item_for(workload: &Arc<Workload>) -> Option<Item> {
     let (models, others): (Vec<_>, Vec<_>) = workload
         .checks
@@ -26,10 +27,13 @@ pub(super) fn item_for(workload: &Arc<Workload>) -> Option<Item> {
     options.without = others.iter().map(|check| check.name.clone()).collect();
     options.nemesis.clear();
     options.explore = Some(4);
-    options.time_limit /= 2.0;
-    // A workload for a single client may rely on that.
-    if (2..4 * options.node_count).contains(&options.client_count()) {
+    // Any other task may depend on its load, such as on one client for each node.
+    if workload.is_from_maelstrom() {
         options.concurrency = Concurrency::PerNode(4);
+        options.time_limit /= 2.0;
+    }
+    if options.client_count() <= options.node_count {
+        return None;
     }
 
     Some(Item {
