@@ -181,14 +181,15 @@ fn reference_nodes_pass_despite_stalls() {
     let Some(env) = set_up() else { return };
     let count = if support::is_nightly() { 6 } else { 2 };
     for workload in sample::select(workloads::workload_names(), 15) {
-        // Its check needs a leader whose timers no stall disturbs for a long time.
-        let count = if workload == "leader-election" {
-            2
-        } else {
-            count
+        let flags = match workload {
+            // Its node is totally available, and therefore not serializable.
+            "txn-rw-register" => "--time-limit 6 --consistency-models read-committed",
+            // A short run does not exercise all of their checks.
+            "leader-election" | "vector-kv" => "",
+            _ => "--time-limit 6",
         };
         env.assert_succeeds(&format!(
-            "splitbrain test -w {workload} --explore 4 --time-limit 6 --seed 2 --verify \
+            "splitbrain test -w {workload} --explore 4 {flags} --seed 2 --verify \
              --test-count {count} --bin splitbrain -- node {workload}"
         ));
     }
