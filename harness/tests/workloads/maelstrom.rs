@@ -104,7 +104,7 @@ fn transcripts_can_use_services() {
 fn reference_nodes_pass_suites() {
     let Some(env) = TestEnv::new() else { return };
 
-    for (suite, count) in [("gossip-glomers", 15), ("maelstrom", 50)] {
+    for (suite, count) in [("gossip-glomers", 20), ("maelstrom", 50)] {
         let grade = env.run_json(&format!(
             "grade {suite} --seed 1 --bin splitbrain -- node {{workload}}"
         ));
