@@ -4,11 +4,11 @@ use super::{BuildOptions, PrepareError, Upload, build};
 use crate::program::Program;
 use crate::sandbox_policy::{has_dynamic_symbol, has_shadow_memory};
 
-/// ThreadSanitizer's other findings, such as a lock order, also occur in correct programs.
+/// ThreadSanitizer's other findings, such as a leaked thread, also occur in correct programs.
 const TSAN_OPTIONS: &str = "detect_deadlocks=0 report_thread_leaks=0 report_signal_unsafe=0 \
                             report_destroy_locked=0 allocator_may_return_null=1";
 
-/// The libraries of threads that ThreadSanitizer does not intercept, each with part of a symbol.
+/// The threading libraries that ThreadSanitizer does not intercept, as (symbol prefix, name).
 const UNSUPPORTED_THREADS: [(&str, &str); 2] = [("thrd_create", "threads.h"), ("GOMP_", "OpenMP")];
 
 /// The reason why a program runs without the race detector.
