@@ -82,7 +82,7 @@ pub(super) fn select_clock(
         switches: plan.switches.clone(),
         stall_budget_ns: Some(plan.stall_budget_ns()),
         stagger_nodes: true,
-        simulates_disks: plan.simulates_disks(),
+        disks: plan.simulates_disks().then_some(plan.options.file_system),
         ..Settings::default()
     };
 

@@ -7,7 +7,7 @@ use std::fs::File;
 use std::path::PathBuf;
 
 use bytes::Bytes;
-use hardware::DiskHit;
+use hardware::{DiskHit, FileSystem};
 
 use crate::socket::SocketEvent;
 
@@ -39,9 +39,9 @@ pub struct Settings {
     /// offset below a microsecond. Otherwise, programs that seed a generator from the clock all get
     /// the same seed.
     pub stagger_nodes: bool,
-    /// Whether to track unsynced changes for `World::lose_power`, and to allow disk faults. Syncs
+    /// The file system that is simulated for `World::lose_power` and for disk faults, if any. Syncs
     /// then take virtual time, and every write is trapped.
-    pub simulates_disks: bool,
+    pub disks: Option<FileSystem>,
 }
 
 impl Default for Settings {
@@ -55,7 +55,7 @@ impl Default for Settings {
             force_injected_polls: false,
             lookahead_ns: 1_000_000,
             stagger_nodes: false,
-            simulates_disks: false,
+            disks: None,
         }
     }
 }
@@ -112,9 +112,11 @@ pub enum EventKind {
     Stdout(Bytes),
     /// The node wrote these bytes to stderr.
     Stderr(Bytes),
+    /// The node changed or synced files, with one line each. Requires [`Settings::disks`].
+    FileOperations(String),
     /// Something happened at one of the node's sockets.
     Socket(SocketEvent),
-    /// The node started a sync that completes at this time. Requires [`Settings::simulates_disks`].
+    /// The node started a sync that completes at this time. Requires [`Settings::disks`].
     Sync(TimeNs),
     /// A disk fault took effect, for the first time since the node started.
     DiskFault(DiskHit),

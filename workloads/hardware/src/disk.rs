@@ -8,6 +8,34 @@ use std::path::Path;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// The guarantees of the simulated file system.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum FileSystem {
+    /// ext4 with its default options.
+    #[default]
+    Ext4,
+    /// Also allows what other file systems may do. A sync covers only its own file or directory.
+    Strict,
+}
+
+impl FileSystem {
+    /// Returns the sentences with which a report states its assumptions.
+    #[must_use]
+    pub fn assumptions(self) -> &'static str {
+        match self {
+            Self::Ext4 => {
+                "The disk is simulated as ext4 with its default options (data=ordered), on a \
+                 device that writes 512 bytes atomically."
+            }
+            Self::Strict => {
+                "The disk is simulated with file_system = \"strict\", which allows what file \
+                 systems other than ext4 may do. The program may be safe on ext4."
+            }
+        }
+    }
+}
+
 /// A fault of a node's disk. It affects only the files in the node's working directory.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DiskFault {
@@ -15,7 +43,7 @@ pub struct DiskFault {
     pub mode: DiskMode,
     /// A text that the relative path of an affected file must contain.
     pub file: String,
-    /// The seed that chooses the file and the offset of a corruption.
+    /// The seed that chooses the place of a corruption, or the last free space of a full disk.
     pub seed: u32,
 }
 
@@ -24,6 +52,19 @@ impl DiskFault {
     #[must_use]
     pub fn selects(&self, path: &Path) -> bool {
         path.to_string_lossy().contains(&self.file)
+    }
+
+    /// Describes an effect of this fault, which has the index `id`. A file that the fault names
+    /// never counts as a text log.
+    #[must_use]
+    pub fn hit(&self, id: usize, path: &Path, is_text_log: bool) -> DiskHit {
+        DiskHit {
+            fault: id,
+            mode: self.mode,
+            path: path.to_string_lossy().into_owned(),
+            offset: 0,
+            is_text_log: is_text_log && self.file.is_empty(),
+        }
     }
 }
 
@@ -37,9 +78,9 @@ pub enum DiskMode {
     Truncate,
     /// `disk-error` makes writes fail with EIO.
     Write,
-    /// `disk-error` makes syncs fail with EIO.
+    /// `disk-error` makes syncs fail with EIO, and lose their data.
     Sync,
-    /// `disk-error` makes writes that extend a file fail with ENOSPC.
+    /// `disk-error` makes writes that need space stop short, or fail with ENOSPC.
     Full,
     /// `slow-disk` adds this many milliseconds to each sync.
     #[schemars(skip)]
@@ -81,6 +122,8 @@ pub struct DiskHit {
     pub path: String,
     /// The offset of the first corrupted byte, or 0 for other faults.
     pub offset: u64,
+    /// Whether the file seems to hold only log messages.
+    pub is_text_log: bool,
 }
 
 impl fmt::Display for DiskHit {
@@ -96,7 +139,7 @@ impl fmt::Display for DiskHit {
             DiskMode::Truncate => write!(f, "had {path} truncated at offset {offset}"),
             DiskMode::Write => write!(f, "got EIO from a write to {path}"),
             DiskMode::Sync => write!(f, "got EIO from a sync of {path}"),
-            DiskMode::Full => write!(f, "got ENOSPC from a write to {path}"),
+            DiskMode::Full => write!(f, "ran out of space (ENOSPC) for {path}"),
             DiskMode::Slow(ms) => write!(f, "waited {ms} ms longer for a sync of {path}"),
         }
     }

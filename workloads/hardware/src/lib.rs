@@ -7,4 +7,4 @@ mod clock;
 mod disk;
 
 pub use clock::ClockSkew;
-pub use disk::{DiskFault, DiskHit, DiskMode, LostChange};
+pub use disk::{DiskFault, DiskHit, DiskMode, FileSystem, LostChange};

@@ -13,6 +13,7 @@ use std::borrow::Cow;
 use std::fmt;
 use std::str::FromStr;
 
+use hardware::FileSystem;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -81,6 +82,8 @@ pub struct RunOptions {
     /// Let a power loss also undo the unsynced changes from the first start of the nodes. By
     /// default, they are durable before the faults begin.
     pub unsynced_boot: bool,
+    /// The file system that a power loss simulates: `ext4`, or `strict` for weaker guarantees.
+    pub file_system: FileSystem,
     /// The network topology that the broadcast workload sends to the nodes.
     pub topology: Topology,
     /// Fraction of all operations that must succeed, even during faults: `total`, or a number from
@@ -148,6 +151,7 @@ impl Default for RunOptions {
             nemesis_target: Vec::new(),
             power_at_sync: None,
             unsynced_boot: false,
+            file_system: FileSystem::Ext4,
             topology: Topology::Grid,
             availability: None,
             key_count: None,

@@ -49,6 +49,8 @@ const MAX_NODES_PER_CHECK: usize = 32;
 struct Node {
     lines: LineSplitter,
     stderr: StderrLog,
+    /// The log of file operations, if disks are simulated.
+    disk_log: Option<StderrLog>,
     starts: u32,
     exit: Option<ExitStatus>,
     reported_stdin_full: bool,
@@ -57,12 +59,21 @@ struct Node {
 }
 
 impl Node {
-    /// Creates the state and the stderr log of a node that has not started yet.
-    fn new(id: &str, nodes_dir: &Path, limits: &NodeLimits) -> io::Result<Self> {
-        let log = nodes_dir.join(format!("{id}.stderr.log"));
+    /// Creates the state and the logs of a node that has not started yet.
+    fn new(id: &str, spec: &RunSpec<'_>) -> io::Result<Self> {
+        let limits = &spec.limits;
+        let open_log = |stream| {
+            let path = spec.nodes_dir.join(format!("{id}.{stream}.log"));
+            StderrLog::open(&path, limits.max_stderr_bytes, limits.stderr_tail_lines)
+        };
         Ok(Self {
             lines: LineSplitter::new(limits.max_line_bytes),
-            stderr: StderrLog::open(&log, limits.max_stderr_bytes, limits.stderr_tail_lines)?,
+            stderr: open_log("stderr")?,
+            disk_log: spec
+                .plan
+                .simulates_disks()
+                .then(|| open_log("disk"))
+                .transpose()?,
             starts: 0,
             exit: None,
             reported_stdin_full: false,
@@ -105,7 +116,7 @@ impl<'a> VirtualBackend<'a> {
         std::fs::create_dir_all(spec.nodes_dir)?;
         let mut nodes = Vec::new();
         for id in &layout.ids {
-            nodes.push(Node::new(id, spec.nodes_dir, &spec.limits)?);
+            nodes.push(Node::new(id, spec)?);
         }
 
         Ok(Self {
@@ -217,10 +228,20 @@ impl<'a> VirtualBackend<'a> {
         log.append_buffered(&self.world.aliases().real_text(bytes));
     }
 
-    /// Completes the files of the stderr logs.
+    pub(super) fn log_file_operations(&mut self, node: usize, lines: &str, now_ns: TimeNs) {
+        if let Some(log) = &mut self.nodes[node].disk_log {
+            log.record_timestamp(now_ns);
+            log.append_buffered(lines.as_bytes());
+        }
+    }
+
+    /// Completes the files of the logs.
     pub(super) fn flush_logs(&mut self) {
         for node in &mut self.nodes {
             node.stderr.flush();
+            if let Some(log) = &mut node.disk_log {
+                log.flush();
+            }
         }
     }
 

@@ -272,6 +272,11 @@ impl Driver<'_, VirtualBackend<'_>> {
                 self.backend.append_stderr(event.node, bytes, event.time_ns);
                 true
             }
+            EventKind::FileOperations(lines) => {
+                self.backend
+                    .log_file_operations(event.node, lines, event.time_ns);
+                true
+            }
             _ => false,
         }
     }
@@ -302,7 +307,9 @@ impl Driver<'_, VirtualBackend<'_>> {
                     self.record_unterminated(node, &text);
                 }
             }
-            EventKind::Stderr(_) => unreachable!("`write_log` has taken the event"),
+            EventKind::Stderr(_) | EventKind::FileOperations(_) => {
+                unreachable!("`write_log` has taken the event")
+            }
             EventKind::DiskFault(hit) => self.step(Input::DiskFault(node, hit)),
             EventKind::Stall(duration_ns) => self.step(Input::Stall(node, duration_ns)),
             EventKind::Sync(end_ns) => self.step(Input::Sync(node, end_ns)),

@@ -1,10 +1,10 @@
-//! The caller's commands and queries. `run`, `time` and `inspection` have the remaining ones.
+//! The caller's commands and queries. `run`, `time`, `power` and `inspection` have the others.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use hardware::{ClockSkew, DiskFault, LostChange};
+use hardware::ClockSkew;
 
 use super::network::SocketRole;
 use super::state::TimerKey;
@@ -186,7 +186,7 @@ impl World {
             leftover.display()
         );
         self.diagnostics.record_nondeterminism(Some(node), reason);
-        if self.settings.simulates_disks {
+        if self.settings.disks.is_some() {
             let reason = "a power loss cannot undo writes outside the working directory";
             self.diagnostics.record_blind_spot(node, reason);
         }
@@ -199,7 +199,7 @@ impl World {
     }
 }
 
-/// Files, disks and the network.
+/// Files and the network.
 impl World {
     /// Sets the names of directories. Call this before starting a node.
     pub fn set_aliases(&mut self, aliases: PathAliases) {
@@ -221,44 +221,6 @@ impl World {
     /// Returns the directory of the stubs for `/proc` files, or `None` if it cannot be created.
     pub fn stub_directory(&mut self) -> Option<std::path::PathBuf> {
         self.files.stubs.ensure_directory()
-    }
-
-    /// Makes all changes so far durable on every disk, at once.
-    pub fn sync_disks(&mut self) {
-        self.disks.sync_all(self.now_ns);
-    }
-
-    /// Undoes a seeded part of the unsynced changes in a node's working directory, and returns that
-    /// part. The rest becomes durable, so a second call changes nothing.
-    ///
-    /// Kill all nodes that lose power first. The changes of running nodes that share the directory
-    /// are kept. Does nothing unless `Settings::simulates_disks` is set. A failure to undo a change
-    /// is recorded in the diagnostics.
-    pub fn lose_power(&mut self, node: usize) -> Vec<LostChange> {
-        if !self.settings.simulates_disks || self.nodes[node].start_count == 0 {
-            return Vec::new();
-        }
-
-        let disk = self.disks.get(&self.nodes, node, self.now_ns);
-        disk.lose_power(&self.nodes, node, &mut self.diagnostics, &self.failures)
-    }
-
-    /// Starts the fault `id` on a node's disk, or ends it if `fault` is `None`. A corruption
-    /// happens at once, and the node must not be running. Requires `Settings::simulates_disks`.
-    pub fn set_disk_fault(&mut self, node: usize, id: usize, fault: Option<DiskFault>) {
-        match fault {
-            None => self.disks.end_fault(node, id),
-            Some(fault) if fault.mode.is_corruption() => {
-                let result = self
-                    .disks
-                    .corrupt(&self.nodes, node, self.now_ns, id, &fault);
-                let is_corrupted = self.failures.check_resources(result).is_some();
-                if is_corrupted {
-                    self.nodes.may_have_events.insert(node);
-                }
-            }
-            Some(fault) => self.disks.start_fault(node, id, fault),
-        }
     }
 
     /// Puts the nodes on a network, on which each host has a name and addresses. Call it before any

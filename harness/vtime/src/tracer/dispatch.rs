@@ -302,7 +302,7 @@ impl World {
     pub(super) fn filter_features(&self) -> syscalls::Features {
         syscalls::Features {
             has_hosts: self.network.has_hosts(),
-            has_disks: self.settings.simulates_disks,
+            has_disks: self.settings.disks.is_some(),
             explores: self.is_exploring(),
         }
     }
@@ -373,8 +373,13 @@ impl World {
 
     /// Handles the syscall-exit stop of a call that was passed to the kernel.
     fn on_syscall_exit(&mut self, id: ThreadId) {
+        let disk_wait_ns = self.thread(id).fixups.disk_wait_ns;
         self.apply_fixups(id);
-        self.resume_or_yield(id);
+        if disk_wait_ns.is_some() {
+            self.block_in_syscall(id, WaitReason::Disk, disk_wait_ns, false);
+        } else {
+            self.resume_or_yield(id);
+        }
     }
 
     /// Applies the thread's pending fixups to the arguments and results of a completed system call.

@@ -14,6 +14,7 @@
 //! The methods of the world coordinate several parts:
 //!
 //! - `api`, `inspection`: the caller's commands and queries.
+//! - `power`: the commands that make a node's machine fail.
 //! - `run`: the main loop, its events, and the grace period at the end of a run.
 //! - `dispatch`: a thread's time slice, from resuming until it next blocks.
 //! - `startup`, `lifecycle`: node startup, clone, exec and exit.
@@ -57,6 +58,7 @@ mod mappings;
 mod network;
 mod network_actions;
 mod nodes;
+mod power;
 mod registration;
 mod run;
 mod signals;
@@ -151,7 +153,7 @@ impl World {
             files: FileView::new(),
             debugger: Debugger::default(),
             network: Network::new(),
-            disks: Disks::new(nodes, settings.seed),
+            disks: Disks::new(nodes, settings.seed, settings.disks.unwrap_or_default()),
             diagnostics: Diagnostics::default(),
             failures: Failures::default(),
             stats: Stats::default(),

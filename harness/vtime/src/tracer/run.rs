@@ -95,6 +95,11 @@ impl World {
                 self.nodes.may_wake.insert(index);
             }
 
+            let file_operations = if self.has_disk(index) {
+                self.disk(index).take_log(index)
+            } else {
+                None
+            };
             let time_ns = self.node_time_ns(index);
             let node = &mut self.nodes[index];
             let mut emit = |kind| {
@@ -106,6 +111,9 @@ impl World {
             };
             for stall_ns in node.long_stalls_ns.drain(..) {
                 emit(EventKind::Stall(stall_ns));
+            }
+            if let Some(lines) = file_operations {
+                emit(EventKind::FileOperations(lines));
             }
             for hit in self.disks.drain_hits(index) {
                 emit(EventKind::DiskFault(hit));

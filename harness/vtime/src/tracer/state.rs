@@ -173,7 +173,7 @@ impl WaitReason {
     pub(crate) fn allows_injection(self) -> bool {
         !matches!(
             self,
-            Self::GlobalClock | Self::Kernel | Self::BufferSpace | Self::Vfork(_)
+            Self::GlobalClock | Self::Disk | Self::Kernel | Self::BufferSpace | Self::Vfork(_)
         )
     }
 
@@ -210,6 +210,8 @@ pub(crate) struct Fixups {
     pub(crate) metadata: bool,
     /// Whether the call creates a thread or process, so that `EAGAIN` may be the machine's fault.
     pub(crate) is_fork: bool,
+    /// The time until which the thread then waits for its disk.
+    pub(crate) disk_wait_ns: Option<TimeNs>,
 }
 
 /// Address in tracee memory of a structure that identifies a signal's sender.

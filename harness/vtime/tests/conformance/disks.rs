@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use hardware::LostChange;
+use hardware::{FileSystem, LostChange};
 use vtime::{EventKind, ExitStatus, Progress, Settings, World};
 
 use crate::run::{Program, collect_output};
@@ -62,7 +62,7 @@ fn lose_power(program: &Program, argument: &str, seed: u64) -> Outcome {
 
     let settings = Settings {
         seed,
-        simulates_disks: true,
+        disks: Some(FileSystem::Ext4),
         ..Settings::default()
     };
     let mut world = World::new(settings, 1).expect("a world");

@@ -10,6 +10,7 @@ mod disks;
 mod faults;
 mod files;
 mod go_runtime;
+mod kernel;
 mod lifecycle;
 mod randomness;
 mod relay;

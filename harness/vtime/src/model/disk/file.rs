@@ -1,219 +1,310 @@
-//! The unsynced changes of one file, as an undo log of blocks.
+//! The space of one file, and its changes that are not durable yet.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
-use crate::model::entropy::Entropy;
+use rangemap::RangeSet;
 
-/// The unit in which overwritten data reaches the disk in any order: one page of the page cache.
-pub(crate) const BLOCK_BYTES: u64 = 4096;
+use super::block::{BLOCK_BYTES, Block, Contents, Update, ZERO_BLOCK, whole_blocks};
+use super::length::Lengths;
+use super::{Lsn, WHOLE_FILE};
 
-/// The unit that a disk writes atomically. PostgreSQL's control file and etcd's log rely on it.
-pub(super) const SECTOR_BYTES: u64 = 512;
+/// A change to the contents or the space of a file. Ranges are in bytes, and are not empty.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Change {
+    Write(Range<u64>),
+    SetLen(u64),
+    /// `fallocate` with `FALLOC_FL_KEEP_SIZE`.
+    Reserve(Range<u64>),
+    /// `fallocate` without flags.
+    Allocate(Range<u64>),
+    PunchHole(Range<u64>),
+}
 
-/// Approximate memory for the bookkeeping of one block or epoch.
-const OVERHEAD_BYTES: usize = 128;
+/// Fills a zeroed buffer with the block of a file at an offset.
+pub(crate) type ReadBlock<'a> = &'a mut dyn FnMut(u64, &mut [u8]);
 
-pub(crate) static ZERO_BLOCK: [u8; BLOCK_BYTES as usize] = [0; BLOCK_BYTES as usize];
-
-/// The changes to a file between the starts of two syncs.
+/// The state of a file. A file that existed before the run is assumed to have no holes.
 #[derive(Debug)]
-struct Epoch {
-    /// The length of the file before the first change.
-    len: u64,
-    /// The shortest length that the file has had since.
-    min_len: u64,
-    /// The earlier contents of changed blocks, by offset. `None` is a block of zeros.
-    blocks: BTreeMap<u64, Option<Vec<u8>>>,
-    memory_bytes: usize,
-    /// The number of the first sync that covers these changes.
-    sync: Option<u64>,
-}
-
-impl Epoch {
-    /// Stores the earlier contents of the block at `offset`.
-    fn insert_block(&mut self, offset: u64, block: Vec<u8>) {
-        self.memory_bytes += OVERHEAD_BYTES;
-        if block == ZERO_BLOCK {
-            self.blocks.insert(offset, None);
-        } else {
-            self.memory_bytes += block.len();
-            self.blocks.insert(offset, Some(block));
-        }
-    }
-}
-
-/// The information that is needed to return a file to its synced state.
-#[derive(Debug, Default)]
-pub(crate) struct UndoLog {
-    /// Oldest first. All but the last are covered by a sync in progress.
-    epochs: VecDeque<Epoch>,
-    /// The nodes that made the changes.
+pub(super) struct FileState {
+    pub(super) lengths: Lengths,
+    /// The blocks that have earlier versions, by offset.
+    pub(super) blocks: BTreeMap<u64, Block>,
+    /// The sum of `memory_bytes` over `blocks`.
+    block_bytes: usize,
+    /// The ranges of which a commit can make versions obsolete, in the order of the journal.
+    ordered: VecDeque<(Lsn, Range<u64>)>,
+    /// The blocks that hold data.
+    pub(super) written: RangeSet<u64>,
+    /// The blocks that `fallocate` has reserved.
+    pub(super) reserved: RangeSet<u64>,
+    /// The last change that `fsync` must commit (`i_sync_tid`).
+    pub(super) inode_lsn: Lsn,
+    /// The last change that `fdatasync` must commit (`i_datasync_tid`).
+    pub(super) layout_lsn: Lsn,
+    /// The last truncation that removed data.
+    pub(super) truncation_lsn: Lsn,
+    /// The nodes that made the changes that are not durable.
     pub(super) writers: BTreeSet<usize>,
 }
 
-/// The part of a file's unsynced changes that survives a power loss.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Survivors {
-    Nothing,
-    /// The sectors below some offset.
-    Prefix,
-    /// Any overwritten blocks, and a prefix of the appended data.
-    Blocks,
-    Everything,
-}
-
-/// The edits that turn a file into its state after a power loss.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Rollback<'a> {
-    /// The new length, which must be set first.
-    pub(crate) len: u64,
-    /// The bytes to write, by offset.
-    pub(crate) writes: Vec<(u64, &'a [u8])>,
-    pub(crate) undoes_truncation: bool,
-}
-
-impl UndoLog {
-    /// Saves the bytes in `range` before they change. `len` is the file's current length, and
-    /// `read` fills a zeroed buffer from an offset. Reads each block at most once per epoch.
-    pub(super) fn save<E>(
-        &mut self,
-        len: u64,
-        range: Range<u64>,
-        mut read: impl FnMut(u64, &mut [u8]) -> Result<(), E>,
-    ) -> Result<(), E> {
-        // A truncation is noticed here and not when it is requested, because the request may fail.
-        if let Some(last) = self.epochs.back_mut() {
-            last.min_len = last.min_len.min(len);
-        }
-        let epoch = match self.epochs.back_mut() {
-            Some(last) if last.sync.is_none() => last,
-            _ => self.epochs.push_back_mut(Epoch {
-                len,
-                min_len: len,
-                blocks: BTreeMap::new(),
-                memory_bytes: OVERHEAD_BYTES,
-                sync: None,
-            }),
+impl FileState {
+    pub(super) fn new(len: u64) -> Self {
+        let mut file = Self {
+            lengths: Lengths::new(0),
+            blocks: BTreeMap::new(),
+            block_bytes: 0,
+            ordered: VecDeque::new(),
+            written: RangeSet::new(),
+            reserved: RangeSet::new(),
+            inode_lsn: 0,
+            layout_lsn: 0,
+            truncation_lsn: 0,
+            writers: BTreeSet::new(),
         };
-
-        let end = range.end.min(epoch.len);
-        if range.start >= end {
-            return Ok(());
-        }
-
-        let first_block = range.start / BLOCK_BYTES * BLOCK_BYTES;
-        for offset in (first_block..end).step_by(BLOCK_BYTES as usize) {
-            if !epoch.blocks.contains_key(&offset) {
-                let mut block = ZERO_BLOCK.to_vec();
-                read(offset, &mut block)?;
-                epoch.insert_block(offset, block);
-            }
-        }
-        Ok(())
+        file.observe_len(len);
+        file
     }
 
-    /// Marks the changes so far as covered by sync `number`.
-    pub(super) fn begin_sync(&mut self, number: u64) {
-        if let Some(last) = self.epochs.back_mut() {
-            last.sync.get_or_insert(number);
-        }
-    }
-
-    /// Returns whether the file was emptied and then written again. ext4 commits such a file with
-    /// the next sync of any file (`auto_da_alloc`), and ZooKeeper's snapshots depend on that.
-    pub(super) fn is_rewritten(&self) -> bool {
-        self.epochs
-            .iter()
-            .any(|epoch| epoch.min_len == 0 && epoch.len > 0)
-    }
-
-    /// Forgets the changes that sync `number` covers.
-    pub(super) fn complete_sync(&mut self, number: u64) {
-        self.epochs
-            .retain(|epoch| epoch.sync.is_none_or(|sync| sync > number));
-    }
-
-    /// Returns the approximate memory use, which is 0 if all changes are synced.
+    /// Returns the approximate memory of the undo information, which is 0 if all is durable.
     pub(super) fn memory_bytes(&self) -> usize {
-        self.epochs.iter().map(|epoch| epoch.memory_bytes).sum()
+        self.block_bytes + self.lengths.memory_bytes()
     }
 
-    /// Samples the state after a power loss of a file that is now `len` bytes long.
-    ///
-    /// As on ext4 and XFS, the length never covers appended data that was not written, and a
-    /// truncation never mixes the old contents with the new.
-    pub(crate) fn roll_back(
-        &self,
-        len: u64,
-        survivors: Survivors,
-        random: &mut Entropy,
-    ) -> Rollback<'_> {
-        let synced_len = self.epochs.front().map_or(len, |first| first.len);
-        // Bytes below `base` can only have been overwritten. Those above it were appended.
-        let mut base = len;
-        for epoch in &self.epochs {
-            base = base.min(epoch.min_len);
+    /// Takes note of the real length. Changes are recorded before the kernel makes them, and it may
+    /// refuse or shorten them.
+    pub(super) fn observe_len(&mut self, len: u64) {
+        let expected = self.lengths.current().visible;
+        if len > expected {
+            self.written.insert(whole_blocks(&(expected..len)));
+            self.lengths.correct(len);
+        } else if len < expected {
+            self.written
+                .remove(len.next_multiple_of(BLOCK_BYTES)..u64::MAX);
+            self.lengths.correct(len);
         }
+    }
 
-        let mut blocks = self.synced_blocks();
-        let (new_len, restored_range) = match survivors {
-            Survivors::Nothing => (synced_len, 0..synced_len),
-            Survivors::Everything => (len, 0..0),
-            Survivors::Prefix => {
-                let cut = sample_sector(changed_range(&blocks, base, len), random);
-                (cut.max(base), cut..base)
-            }
-            Survivors::Blocks => {
-                let cut = sample_sector(base..len, random);
-                blocks.retain(|_, _| random.below(2) == 0);
-                (cut.max(base), 0..base)
-            }
+    /// Declares the contents durable, with a length of `len`.
+    pub(super) fn make_durable(&mut self, len: u64) {
+        self.lengths = Lengths::new(len);
+        self.written
+            .remove(len.next_multiple_of(BLOCK_BYTES)..u64::MAX);
+        self.blocks.clear();
+        self.block_bytes = 0;
+        self.truncation_lsn = 0;
+    }
+
+    /// Returns the first blocks in `range` that have no space on the disk.
+    pub(super) fn first_gap(&self, range: &Range<u64>) -> Option<Range<u64>> {
+        self.written
+            .gaps(&whole_blocks(range))
+            .find_map(|gap| self.reserved.gaps(&gap).next())
+    }
+
+    /// Returns the size of the blocks that `change` affects.
+    pub(super) fn affected_bytes(&self, change: &Change) -> u64 {
+        let removed = match change {
+            Change::Write(range) => return range.end - range.start,
+            Change::Reserve(_) | Change::Allocate(_) => return 0,
+            Change::SetLen(len) => *len..u64::MAX,
+            Change::PunchHole(range) => range.clone(),
         };
+        self.written_parts(&removed)
+            .iter()
+            .map(|part| part.end - part.start)
+            .sum()
+    }
 
-        let mut writes = Vec::new();
-        for (offset, block) in blocks {
-            let start = restored_range.start.max(offset);
-            let end = restored_range.end.min(offset + BLOCK_BYTES);
-            if start < end {
-                let part = (start - offset) as usize..(end - offset) as usize;
-                writes.push((start, &block[part]));
-            }
+    fn written_parts(&self, range: &Range<u64>) -> Vec<Range<u64>> {
+        self.written
+            .overlapping(range)
+            .map(|extent| extent.start.max(range.start)..extent.end.min(range.end))
+            .collect()
+    }
+
+    /// Records a change that is about to be made.
+    pub(super) fn record(&mut self, lsn: Lsn, change: &Change, read: ReadBlock<'_>) {
+        let len = self.lengths.current().visible;
+        self.inode_lsn = lsn;
+        let changes_layout = match change {
+            Change::Write(range) => range.end > len,
+            Change::Reserve(range) => self.first_gap(range).is_some(),
+            Change::Allocate(range) => range.end > len || self.first_gap(range).is_some(),
+            Change::SetLen(new_len) => *new_len != len,
+            Change::PunchHole(range) => range.start < len,
+        };
+        if changes_layout {
+            self.layout_lsn = lsn;
         }
-        Rollback {
-            len: new_len,
-            writes,
-            undoes_truncation: survivors == Survivors::Nothing && base < synced_len,
+
+        match change {
+            Change::Write(range) => self.write(lsn, range, read),
+            Change::Reserve(range) => self.reserved.insert(whole_blocks(range)),
+            Change::Allocate(range) => {
+                self.reserved.insert(whole_blocks(range));
+                self.lengths.raise(lsn, range.end, range.end);
+            }
+            Change::SetLen(new_len) => {
+                if *new_len <= len {
+                    self.remove(lsn, *new_len..u64::MAX, read);
+                }
+                if *new_len < len {
+                    self.truncation_lsn = lsn;
+                }
+                self.lengths.set(lsn, *new_len);
+            }
+            // A hole never reaches beyond the last block of the file, and can remove all of that.
+            Change::PunchHole(range) if range.start >= len => {}
+            Change::PunchHole(range) if range.end >= len => {
+                self.remove(lsn, range.start..len.next_multiple_of(BLOCK_BYTES), read);
+            }
+            Change::PunchHole(range) => self.remove(lsn, range.clone(), read),
         }
     }
 
-    /// Returns the oldest saved contents of each changed block, by offset.
-    fn synced_blocks(&self) -> BTreeMap<u64, &[u8]> {
-        let mut blocks = BTreeMap::new();
-        for epoch in self.epochs.iter().rev() {
-            for (offset, block) in &epoch.blocks {
-                blocks.insert(*offset, block.as_deref().unwrap_or(&ZERO_BLOCK));
+    fn write(&mut self, lsn: Lsn, range: &Range<u64>, read: ReadBlock<'_>) {
+        let len = self.lengths.current().visible;
+        for offset in whole_blocks(range).step_by(BLOCK_BYTES as usize) {
+            if !self.written.contains(&offset) {
+                self.push(offset, lsn, Update::Fill, Contents::Prefix(0));
+            } else if range.start >= len {
+                let used_bytes = len.saturating_sub(offset) as usize;
+                self.push(offset, lsn, Update::Extend, Contents::Prefix(used_bytes));
+            } else if range.end.min(offset + BLOCK_BYTES) > len {
+                self.push(offset, lsn, Update::Extend, copy_block(offset, read));
+            } else if !self
+                .blocks
+                .get(&offset)
+                .is_some_and(Block::absorbs_overwrite)
+            {
+                self.push(offset, lsn, Update::Overwrite, copy_block(offset, read));
             }
         }
-        blocks
+
+        self.written.insert(whole_blocks(range));
+        self.lengths.raise(lsn, range.end, 0);
+    }
+
+    /// Frees the blocks within `range`, and zeroes the rest of it.
+    fn remove(&mut self, lsn: Lsn, range: Range<u64>, read: ReadBlock<'_>) {
+        let len = self.lengths.current().visible;
+        let freed = range.start.next_multiple_of(BLOCK_BYTES)..range.end - range.end % BLOCK_BYTES;
+        for part in self.written_parts(&whole_blocks(&range)) {
+            for offset in part.step_by(BLOCK_BYTES as usize) {
+                if freed.contains(&offset) {
+                    self.push(offset, lsn, Update::Free, copy_block(offset, read));
+                } else if range.start < len {
+                    self.push(offset, lsn, Update::Trim, copy_block(offset, read));
+                }
+            }
+        }
+
+        if !freed.is_empty() {
+            self.written.remove(freed.clone());
+            self.reserved.remove(freed.clone());
+            self.ordered.push_back((lsn, freed));
+        }
+    }
+
+    fn push(&mut self, offset: u64, lsn: Lsn, update: Update, contents: Contents) {
+        let block = self.blocks.entry(offset).or_default();
+        self.block_bytes -= block.memory_bytes;
+        block.push(lsn, update, contents);
+        self.block_bytes += block.memory_bytes;
+    }
+
+    /// Calls `update` on the blocks in `range`, and forgets those that become durable.
+    fn update_blocks(&mut self, range: &Range<u64>, update: impl Fn(&mut Block)) {
+        let durable = self.blocks.extract_if(whole_blocks(range), |_, block| {
+            self.block_bytes -= block.memory_bytes;
+            update(block);
+            self.block_bytes += block.memory_bytes;
+            block.memory_bytes == 0
+        });
+        durable.for_each(drop);
+    }
+
+    /// Returns whether a sync of `range` would write data.
+    pub(super) fn is_dirty(&self, range: &Range<u64>) -> bool {
+        self.blocks
+            .range(whole_blocks(range))
+            .any(|(_, block)| block.is_dirty())
+    }
+
+    /// Returns whether any data has yet to be given a place on the disk (delayed allocation).
+    pub(super) fn has_delayed_blocks(&self) -> bool {
+        self.blocks
+            .iter()
+            .any(|(offset, block)| block.awaits_allocation() && !self.reserved.contains(offset))
+    }
+
+    /// Starts to write the changes to `range` up to `newest`, as the journal entry `lsn`.
+    pub(super) fn start_writeback(&mut self, range: &Range<u64>, newest: Lsn, lsn: Lsn) {
+        self.allocate_blocks(range, newest, lsn);
+        self.update_blocks(range, |block| block.start_writeback(newest, lsn));
+        self.ordered.push_back((lsn, range.clone()));
+    }
+
+    /// Records a writeback of `range` that the device fails. The file still grows, by zeros.
+    pub(super) fn fail_writeback(&mut self, range: &Range<u64>, lsn: Lsn) {
+        self.allocate_blocks(range, lsn, lsn);
+        self.update_blocks(range, Block::fail_writeback);
+    }
+
+    /// Adds the blocks and the length that a writeback needs to the journal.
+    fn allocate_blocks(&mut self, range: &Range<u64>, newest: Lsn, lsn: Lsn) {
+        let range = whole_blocks(range);
+        if self
+            .blocks
+            .range(range.clone())
+            .any(|(_, block)| block.awaits_allocation())
+        {
+            self.inode_lsn = lsn;
+            self.layout_lsn = lsn;
+        }
+
+        let len = self.lengths.at(newest).visible;
+        if range.start < len {
+            self.lengths.raise(lsn, 0, range.end.min(len));
+        }
+    }
+
+    /// Completes the writeback of the changes to `range` up to `newest`.
+    pub(super) fn finish_writeback(&mut self, range: &Range<u64>, newest: Lsn) {
+        self.update_blocks(range, |block| block.finish_writeback(newest));
+    }
+
+    /// Makes the changes up to `newest` durable at once, as the journal entry `lsn`.
+    pub(super) fn write_through(&mut self, newest: Lsn, lsn: Lsn) {
+        self.start_writeback(&WHOLE_FILE, newest, lsn);
+        self.finish_writeback(&WHOLE_FILE, newest);
+        self.commit(lsn);
+    }
+
+    /// Makes the file's entries in the journal durable, up to `committed`.
+    pub(super) fn commit(&mut self, committed: Lsn) {
+        while let Some((_, range)) = self.ordered.pop_front_if(|(lsn, _)| *lsn <= committed) {
+            self.update_blocks(&range, |block| block.commit(committed));
+        }
+        self.lengths.commit(committed);
+        if self.truncation_lsn <= committed {
+            self.truncation_lsn = 0;
+        }
+    }
+
+    /// Returns the number of entries that `memory_bytes` does not count.
+    pub(super) fn entry_count(&self) -> usize {
+        1 + self.written.len() + self.reserved.len() + self.ordered.len()
     }
 }
 
-/// Returns the range that spans the overwritten `blocks` and the appended data in `base..len`.
-fn changed_range(blocks: &BTreeMap<u64, &[u8]>, base: u64, len: u64) -> Range<u64> {
-    let start = match blocks.range(..base).next() {
-        Some((first_offset, _)) => *first_offset,
-        None => base,
-    };
-    let end = match blocks.range(..base).next_back() {
-        Some((last_offset, _)) if len == base => len.min(last_offset + BLOCK_BYTES),
-        _ => len,
-    };
-    start..end
-}
-
-/// Samples an offset in `range`, and rounds it down to the start of its sector.
-fn sample_sector(range: Range<u64>, random: &mut Entropy) -> u64 {
-    let offset = range.start + random.below(range.end - range.start);
-    offset / SECTOR_BYTES * SECTOR_BYTES
+fn copy_block(offset: u64, read: ReadBlock<'_>) -> Contents {
+    let mut block = ZERO_BLOCK.to_vec();
+    read(offset, &mut block);
+    if block == ZERO_BLOCK {
+        Contents::Prefix(0)
+    } else {
+        Contents::Copy(block.into())
+    }
 }

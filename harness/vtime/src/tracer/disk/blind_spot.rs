@@ -1,21 +1,17 @@
 //! The changes that a simulated disk cannot undo, although a real power loss could lose them.
 
 use std::fmt;
-use std::path::PathBuf;
 
 use crate::model::disk::MAX_UNDO_BYTES;
 
 /// Limit on the mapped files of a disk whose stores can be undone. Each holds a file descriptor.
 pub(super) const MAX_MAPPED_FILES: usize = 128;
 
-/// A kind of change that is durable without a sync. Paths are relative to the disk.
+/// A kind of change that is durable without a sync.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum BlindSpot {
     TooManyMappings,
 
-    /// The file is written both with and without `O_SYNC`.
-    MixedWrites(PathBuf),
-    AsyncIo,
     UndoLogFull,
     Unreadable,
 }
@@ -25,9 +21,8 @@ impl fmt::Display for BlindSpot {
         let changes = match self {
             Self::TooManyMappings => format!("stores to more than {MAX_MAPPED_FILES} mapped files"),
 
-            Self::MixedWrites(path) => format!("writes to {path:?}, because others used O_SYNC"),
             Self::Unreadable => "changes to files without read permission".to_owned(),
-            Self::AsyncIo => "writes through Linux AIO (io_submit)".to_owned(),
+
             Self::UndoLogFull => format!("more than {} MiB of overwrites", MAX_UNDO_BYTES >> 20),
         };
         write!(f, "a power loss cannot undo {changes}")

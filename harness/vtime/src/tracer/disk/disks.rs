@@ -1,18 +1,18 @@
 //! The disks of all nodes, with their active faults and unreported events.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
-use std::io;
-use std::path::{Path, PathBuf};
 
-use hardware::{DiskFault, DiskHit, DiskMode};
+use std::path::Path;
 
-use super::{TrackedDisk, WHOLE_FILE};
+use hardware::{DiskFault, DiskHit, DiskMode, FileSystem};
+
+use super::TrackedDisk;
 use crate::command::TimeNs;
-use crate::model::disk::SyncScope;
+use crate::model::disk::{FileId, SyncScope};
 use crate::model::entropy::Entropy;
 use crate::model::footprint::{Footprint, total_bytes};
-use crate::tracer::state::Node;
+use crate::tracer::state::{Node, ProcessId};
 
 /// The simulated disks of a world. Nodes with the same working directory share one.
 pub(crate) struct Disks {
@@ -20,6 +20,7 @@ pub(crate) struct Disks {
     by_root: BTreeMap<OsString, TrackedDisk>,
     nodes: Vec<NodeState>,
     seed: u64,
+    file_system: FileSystem,
 }
 
 /// The state that a node does not share with the other users of its disk.
@@ -31,20 +32,34 @@ struct NodeState {
     hits: Vec<DiskHit>,
     /// The completion times of the syncs that have not been reported yet.
     started_syncs: Vec<TimeNs>,
+    /// The descriptors that were open when a sync of their file failed. The next sync through each
+    /// fails too.
+    unreported_errors: BTreeMap<Descriptor, DiskHit>,
+}
+
+/// An open file of a process.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Descriptor {
+    pub(crate) process: ProcessId,
+    pub(crate) fd: i32,
+    pub(crate) file: FileId,
 }
 
 struct ActiveFault {
     fault: DiskFault,
-    /// Whether the fault has taken effect since the node last started.
-    has_hit: bool,
+    /// The values of `DiskHit::is_text_log` that have been reported since the node last started.
+    reported: BTreeSet<bool>,
+    /// Whether a write has taken the last free blocks.
+    is_space_used: bool,
 }
 
 impl Disks {
-    pub(crate) fn new(nodes: usize, seed: u64) -> Self {
+    pub(crate) fn new(nodes: usize, seed: u64, file_system: FileSystem) -> Self {
         Self {
             by_root: BTreeMap::new(),
             nodes: (0..nodes).map(|_| NodeState::default()).collect(),
             seed,
+            file_system,
         }
     }
 
@@ -55,30 +70,30 @@ impl Disks {
         let disk = self.by_root.entry(root.into()).or_insert_with(|| {
             // No process has this stream, because starts are numbered from 1.
             let random = Entropy::new(self.seed, node, 0, u32::MAX);
-            TrackedDisk::new(root.clone(), random)
+            TrackedDisk::new(root.clone(), self.file_system, random)
         });
         disk.advance_to(now_ns);
         disk
     }
 
-    /// Starts the background writeback on time. A later look at a mapped file could not tell which
-    /// stores came before it.
+    /// Notices the changes that cause no stop, before time passes. A later look could not tell
+    /// whether they came before a periodic commit or writeback.
     pub(crate) fn write_back(&mut self, now_ns: TimeNs) {
         for disk in self.by_root.values_mut() {
             if disk.model.is_writeback_due(now_ns) {
-                disk.record_stores(SyncScope::AllFiles, WHOLE_FILE);
-                disk.advance_to(now_ns);
+                disk.record_stores(&SyncScope::Everything);
+            } else if !disk.model.is_commit_due(now_ns) {
+                continue;
             }
+            disk.notice_closed_files();
+            disk.advance_to(now_ns);
         }
     }
 
     /// Makes all changes so far durable on every disk, at once.
-    pub(crate) fn sync_all(&mut self, now_ns: TimeNs) {
+    pub(crate) fn sync_all(&mut self) {
         for disk in self.by_root.values_mut() {
-            disk.confirm_entry_change();
-            disk.record_stores(SyncScope::AllFiles, WHOLE_FILE);
-            disk.model.has_overflowed = false;
-            disk.model.begin_sync(SyncScope::AllFiles, now_ns);
+            disk.sync_now();
         }
     }
 
@@ -86,7 +101,8 @@ impl Disks {
     pub(crate) fn start_fault(&mut self, node: usize, id: usize, fault: DiskFault) {
         let active = ActiveFault {
             fault,
-            has_hit: false,
+            reported: BTreeSet::new(),
+            is_space_used: false,
         };
         self.nodes[node].faults.insert(id, active);
     }
@@ -95,59 +111,84 @@ impl Disks {
         self.nodes[node].faults.remove(&id);
     }
 
-    /// Damages a file that `node` has written, and records that the fault `id` took effect.
-    pub(crate) fn corrupt(
-        &mut self,
-        nodes: &[Node],
-        node: usize,
-        now_ns: TimeNs,
-        id: usize,
-        fault: &DiskFault,
-    ) -> io::Result<()> {
-        let (path, offset) = self.get(nodes, node, now_ns).corrupt(node, fault)?;
-        self.nodes[node].hits.push(DiskHit {
-            fault: id,
-            mode: fault.mode,
-            path: path.to_string_lossy().into_owned(),
-            offset,
-        });
-        Ok(())
-    }
-
-    /// Finds an active fault on the file `path` for which `effect` has a result, and records that
-    /// it took effect.
-    pub(crate) fn hit_fault<T>(
-        &mut self,
+    /// Returns the ID and the mode of the oldest active fault on `path` whose mode `matches`.
+    pub(crate) fn find_fault(
+        &self,
         node: usize,
         path: &Path,
-        effect: impl Fn(DiskMode) -> Option<T>,
-    ) -> Option<T> {
-        let state = &mut self.nodes[node];
-        for (&id, active) in &mut state.faults {
-            let result = effect(active.fault.mode);
-            if result.is_none() || !active.fault.selects(path) {
-                continue;
-            }
+        matches: impl Fn(DiskMode) -> bool,
+    ) -> Option<(usize, DiskMode)> {
+        self.nodes[node]
+            .faults
+            .iter()
+            .find(|(_, active)| matches(active.fault.mode) && active.fault.selects(path))
+            .map(|(id, active)| (*id, active.fault.mode))
+    }
 
-            if !active.has_hit {
-                active.has_hit = true;
-                state.hits.push(DiskHit {
-                    fault: id,
-                    mode: active.fault.mode,
-                    path: stable_path(path).to_string_lossy().into_owned(),
-                    offset: 0,
-                });
-            }
-            return result;
+    /// Returns whether no file of a node can grow.
+    pub(crate) fn is_full(&self, node: usize) -> bool {
+        self.find_fault(node, Path::new(""), |mode| mode == DiskMode::Full)
+            .is_some()
+    }
+
+    /// Returns the number of blocks that a full disk gives to a write that needs `wanted`, which is
+    /// too few. Only the first write gets any. Other programs take the space that is freed later.
+    pub(crate) fn take_last_blocks(&mut self, node: usize, id: usize, wanted: u64) -> u64 {
+        let active = self.nodes[node]
+            .faults
+            .get_mut(&id)
+            .expect("the fault is active");
+        let was_used = std::mem::replace(&mut active.is_space_used, true);
+        if was_used {
+            0
+        } else {
+            u64::from(active.fault.seed) % wanted
         }
-        None
+    }
+
+    /// Records that the active fault `id` has affected a call on `path`.
+    pub(crate) fn hit(
+        &mut self,
+        node: usize,
+        id: usize,
+        path: &Path,
+        is_text_log: bool,
+    ) -> DiskHit {
+        let active = self.nodes[node]
+            .faults
+            .get_mut(&id)
+            .expect("the fault is active");
+        let hit = active.fault.hit(id, path, is_text_log);
+        let is_new = active.reported.insert(hit.is_text_log);
+        if is_new {
+            self.report(node, hit.clone());
+        }
+        hit
+    }
+
+    pub(crate) fn report(&mut self, node: usize, hit: DiskHit) {
+        self.nodes[node].hits.push(hit);
+    }
+
+    /// Makes the next sync through a descriptor fail.
+    pub(crate) fn defer_error(&mut self, node: usize, descriptor: Descriptor, hit: DiskHit) {
+        self.nodes[node].unreported_errors.insert(descriptor, hit);
+    }
+
+    pub(crate) fn take_deferred_error(
+        &mut self,
+        node: usize,
+        descriptor: Descriptor,
+    ) -> Option<DiskHit> {
+        self.nodes[node].unreported_errors.remove(&descriptor)
     }
 
     /// Lets each fault of a node that has just started be reported once more.
     pub(crate) fn on_node_start(&mut self, node: usize) {
         for active in self.nodes[node].faults.values_mut() {
-            active.has_hit = false;
+            active.reported.clear();
         }
+        self.nodes[node].unreported_errors.clear();
     }
 
     /// Removes and returns the effects of faults that have not been reported yet.
@@ -168,16 +209,6 @@ impl Disks {
     /// Discards the unreported syncs of a node that was killed.
     pub(crate) fn forget_syncs(&mut self, node: usize) {
         self.nodes[node].started_syncs.clear();
-    }
-}
-
-/// Hides the name of a deleted file. That of an `O_TMPFILE` is its inode number, which varies
-/// between runs.
-fn stable_path(path: &Path) -> PathBuf {
-    if path.to_string_lossy().ends_with(" (deleted)") {
-        path.with_file_name("(deleted)")
-    } else {
-        path.to_owned()
     }
 }
 

@@ -3,17 +3,20 @@
 //! All paths are relative to the disk's root, and are opened beneath a handle for it. The tracer
 //! has more rights than a node, so a symlink must never lead it out of the disk.
 
+use std::fmt;
 use std::fs::{File, Permissions};
 use std::io;
+use std::os::fd::AsRawFd;
 use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-use cap_std::fs::{Dir, OpenOptions, OpenOptionsExt};
+use cap_std::fs::{Dir, MetadataExt as _, OpenOptions, OpenOptionsExt};
 use hardware::LostChange;
+use nix::fcntl::{AT_FDCWD, AtFlags, RenameFlags, renameat2};
+use nix::unistd::linkat;
 
-use super::WHOLE_FILE;
 use super::blocks::for_each_block;
-use crate::model::disk::FileId;
+use crate::model::disk::{FileId, WHOLE_FILE};
 
 /// Limit on the depth of a tree that is removed. Each level takes stack space and descriptors.
 const MAX_DEPTH: usize = 128;
@@ -22,6 +25,10 @@ const MAX_DEPTH: usize = 128;
 #[derive(Debug)]
 pub(crate) enum EntryChange {
     Create(PathBuf),
+    /// A new name for an existing file.
+    Link(PathBuf),
+    /// A swap of two entries, with the inode that was at the first.
+    Exchange([PathBuf; 2], FileId),
     Remove(PathBuf, RemovedEntry),
     Rename {
         from: PathBuf,
@@ -59,9 +66,21 @@ impl RemovedEntry {
         Ok(Some(entry))
     }
 
-    /// Recreates the entry. For a file, returns the identities of the copy and of the original.
+    /// Recreates the entry. If that copies a file, returns the identities of the copy and of the
+    /// original.
     fn restore(&self, root: &Dir, path: &Path) -> io::Result<Option<(FileId, FileId)>> {
         match self {
+            Self::File(_, original) if original.metadata()?.nlink() > 0 => {
+                let link = format!("/proc/self/fd/{}", original.as_raw_fd());
+                let (parent, name) = open_parent(root, path)?;
+                linkat(
+                    AT_FDCWD,
+                    link.as_str(),
+                    parent,
+                    name,
+                    AtFlags::AT_SYMLINK_FOLLOW,
+                )?;
+            }
             Self::File(id, original) => {
                 let copy = root
                     .open_with(path, OpenOptions::new().write(true).create_new(true))?
@@ -84,9 +103,28 @@ impl EntryChange {
     /// Returns whether the system call that requested this change has succeeded.
     pub(super) fn has_happened(&self, root: &Dir) -> bool {
         match self {
-            Self::Create(path) => exists(root, path),
+            Self::Create(path) | Self::Link(path) => exists(root, path),
+            Self::Exchange([first, _], id) => root
+                .symlink_metadata(first)
+                .is_ok_and(|entry| entry.ino() != *id),
             Self::Remove(path, _) | Self::Rename { from: path, .. } => !exists(root, path),
         }
+    }
+
+    /// Iterates over the entries that are changed.
+    pub(super) fn paths(&self) -> impl Iterator<Item = &PathBuf> {
+        let (first, second) = match self {
+            Self::Create(path) | Self::Link(path) | Self::Remove(path, _) => (path, None),
+            Self::Rename { from, to, .. } | Self::Exchange([from, to], _) => (from, Some(to)),
+        };
+        std::iter::once(first).chain(second)
+    }
+
+    /// Returns whether the change is in `directory`, or has moved it.
+    pub(super) fn affects(&self, directory: &Path) -> bool {
+        let is_move = matches!(self, Self::Rename { .. } | Self::Exchange(..));
+        self.paths()
+            .any(|path| path.parent() == Some(directory) || is_move && directory.starts_with(path))
     }
 
     /// Returns the file whose name this change removed, if any.
@@ -105,7 +143,19 @@ impl EntryChange {
     /// identities of the copy and of the original.
     pub(super) fn undo(&self, root: &Dir) -> io::Result<Option<(FileId, FileId)>> {
         match self {
-            Self::Create(path) => remove(root, path).map(|()| None),
+            Self::Create(path) | Self::Link(path) => remove(root, path).map(|()| None),
+            Self::Exchange([first, second], _) => {
+                let (first_dir, first) = open_parent(root, first)?;
+                let (second_dir, second) = open_parent(root, second)?;
+                renameat2(
+                    first_dir,
+                    first,
+                    second_dir,
+                    second,
+                    RenameFlags::RENAME_EXCHANGE,
+                )?;
+                Ok(None)
+            }
             Self::Remove(path, entry) => entry.restore(root, path),
             Self::Rename { from, to, replaced } => {
                 root.rename(to, root, from)?;
@@ -120,14 +170,32 @@ impl EntryChange {
     pub(super) fn to_lost_change(&self) -> LostChange {
         let to_string = |path: &Path| path.to_string_lossy().into_owned();
         match self {
-            Self::Create(path) => LostChange::Creation(to_string(path)),
+            Self::Create(path) | Self::Link(path) => LostChange::Creation(to_string(path)),
             Self::Remove(path, _) => LostChange::Removal(to_string(path)),
-            Self::Rename { from, to, .. } => LostChange::Rename {
+            Self::Rename { from, to, .. } | Self::Exchange([from, to], _) => LostChange::Rename {
                 from: to_string(from),
                 to: to_string(to),
             },
         }
     }
+}
+
+impl fmt::Display for EntryChange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Create(path) => write!(f, "create {path:?}"),
+            Self::Link(path) => write!(f, "link {path:?}"),
+            Self::Exchange([first, second], _) => write!(f, "exchange {first:?} and {second:?}"),
+            Self::Remove(path, _) => write!(f, "remove {path:?}"),
+            Self::Rename { from, to, .. } => write!(f, "rename {from:?} to {to:?}"),
+        }
+    }
+}
+
+/// Opens the directory that contains `path`, and returns it with the name in it.
+fn open_parent<'a>(root: &Dir, path: &'a Path) -> io::Result<(Dir, &'a Path)> {
+    let name = path.file_name().ok_or(io::ErrorKind::InvalidInput)?;
+    Ok((root.open_dir(path.with_file_name("."))?, name.as_ref()))
 }
 
 /// Opens the root of a disk. A sandboxed node cannot replace it or its ancestors.
@@ -167,7 +235,7 @@ pub(super) fn open_for_edit(root: &Dir, path: &Path) -> io::Result<File> {
 }
 
 /// Removes an entry and everything below it, without following symlinks.
-pub(super) fn remove(root: &Dir, path: &Path) -> io::Result<()> {
+pub(crate) fn remove(root: &Dir, path: &Path) -> io::Result<()> {
     remove_tree(root, path, 0)
 }
 

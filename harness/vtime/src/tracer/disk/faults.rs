@@ -1,21 +1,30 @@
 //! Selects and corrupts the files of a disk fault.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::PathBuf;
 
-use hardware::{DiskFault, DiskMode};
+use hardware::{DiskFault, DiskHit, DiskMode};
 
-use super::blocks::for_each_block;
+use super::TrackedDisk;
+use super::blocks::{for_each_block, read_block};
 use super::entries::{open_for_edit, open_root};
-use super::{TrackedDisk, WHOLE_FILE};
+use super::text_logs::SAMPLE_BYTES;
+use crate::model::disk::{Inode, WHOLE_FILE};
 use crate::model::entropy::Entropy;
 
 impl TrackedDisk {
-    /// Damages a random file that `node` has written, and returns its path and the offset. Fails
-    /// with `NotFound` if no such file has data.
-    pub(super) fn corrupt(&mut self, node: usize, fault: &DiskFault) -> io::Result<(PathBuf, u64)> {
+    /// Damages a random file that `node` has written, as the fault `id`. Fails with `NotFound` if
+    /// no such file has data. For `read_paths`, see [`Self::is_text_log`].
+    pub(crate) fn corrupt(
+        &mut self,
+        node: usize,
+        id: usize,
+        fault: &DiskFault,
+        read_paths: &BTreeSet<PathBuf>,
+    ) -> io::Result<DiskHit> {
         let random = &mut Entropy::new(fault.seed.into(), node, 0, 0);
         let root = open_root(&self.root)?;
         let is_file = |path| {
@@ -38,8 +47,17 @@ impl TrackedDisk {
                 continue;
             };
 
+            let metadata = file.metadata()?;
+            let inode = Inode {
+                id: metadata.ino(),
+                len: metadata.len(),
+            };
+            let mut sample = vec![0; SAMPLE_BYTES.min(inode.len as usize)];
+            read_block(&file, 0, &mut sample)?;
+            let is_text_log = self.is_text_log(&path, inode, &sample, read_paths);
+
             // A power loss must not repair the damage.
-            self.forget_file(file.metadata()?.ino());
+            self.forget_file(inode.id);
             match fault.mode {
                 DiskMode::Truncate => file.set_len(offset)?,
                 DiskMode::Flip => {
@@ -50,7 +68,10 @@ impl TrackedDisk {
                     unreachable!("the mode is a corruption")
                 }
             }
-            return Ok((path, offset));
+            return Ok(DiskHit {
+                offset,
+                ..fault.hit(id, &path, is_text_log)
+            });
         }
         Err(io::ErrorKind::NotFound.into())
     }

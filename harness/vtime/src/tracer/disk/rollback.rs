@@ -10,57 +10,91 @@ use hardware::LostChange;
 use walkdir::WalkDir;
 
 use super::entries::{EntryChange, open_for_edit, open_root};
-use crate::model::disk::{PowerLoss, Rollback};
-use crate::model::entropy::Entropy;
+use super::{BlindSpot, TrackedDisk};
+use crate::model::disk::{PowerLoss, Rollback, SyncScope};
 
-/// Undoes directory changes and then file contents under `root`, and appends them to `lost`.
-///
-/// # Errors
-/// Stops at the first file operation that fails.
-pub(super) fn apply(
-    root: &Path,
-    loss: &PowerLoss<EntryChange>,
-    random: &mut Entropy,
-    lost: &mut Vec<LostChange>,
-) -> io::Result<()> {
-    let handle = open_root(root)?;
+/// The result of a power loss.
+pub(crate) struct Recovery {
+    pub(crate) lost: Vec<LostChange>,
+    /// The changes that were kept, although a real power loss could lose them.
+    pub(crate) blind_spots: BTreeSet<BlindSpot>,
+    /// The failed file operation that stopped the rollback, if any.
+    pub(crate) error: Option<io::Error>,
+}
 
-    // Maps the copy of a restored file to the original, whose undo log applies to it.
-    let mut originals = BTreeMap::new();
-    for change in &loss.undone {
-        if let Some((copy, original)) = change.undo(&handle)? {
-            originals.insert(copy, original);
+impl TrackedDisk {
+    /// Undoes a seeded part of the unsynced changes, except for those of the `running` nodes.
+    pub(crate) fn lose_power(&mut self, running: &BTreeSet<usize>) -> Recovery {
+        self.record_stores(&SyncScope::Everything);
+        self.mapped.retain(|file| running.contains(&file.node));
+        self.emptied.clear();
+        if std::mem::take(&mut self.model.has_overflowed) {
+            self.blind_spots.insert(BlindSpot::UndoLogFull);
         }
-        lost.insert(0, change.to_lost_change());
-    }
 
-    if loss.files.is_empty() {
-        return Ok(());
-    }
-
-    // A file with several hard links is rolled back once.
-    let mut visited = BTreeSet::new();
-    for (path, metadata) in list_files(root) {
-        let inode = metadata.ino();
-        let is_first_link = visited.insert(inode);
-        if !is_first_link {
-            continue;
-        }
-        let id = originals.get(&inode).copied().unwrap_or(inode);
-        let Some(rollback) = loss.roll_back(id, metadata.len(), random) else {
-            continue;
-        };
-
-        let file = open_for_edit(&handle, &path)?;
-        let count = rewrite(&file, &metadata, &rollback)?;
-        let path = path.to_string_lossy().into_owned();
-        if rollback.undoes_truncation {
-            lost.push(LostChange::Truncation(path));
-        } else if count > 0 {
-            lost.push(LostChange::Bytes { path, count });
+        let mut lost = Vec::new();
+        let mut loss = self
+            .model
+            .lose_power(|node| running.contains(&node), &mut self.random);
+        let error = self.apply(&mut loss, &mut lost).err();
+        self.model.recover(&loss);
+        Recovery {
+            lost,
+            blind_spots: std::mem::take(&mut self.blind_spots),
+            error,
         }
     }
-    Ok(())
+
+    /// Undoes directory changes and then file contents, and appends them to `lost`.
+    fn apply(
+        &mut self,
+        loss: &mut PowerLoss<EntryChange>,
+        lost: &mut Vec<LostChange>,
+    ) -> io::Result<()> {
+        let root = open_root(&self.root)?;
+
+        // Maps the copy of a restored file to the original, whose earlier states apply to it.
+        let mut originals = BTreeMap::new();
+        for change in &loss.undone {
+            if let Some((copy, original)) = change.undo(&root)? {
+                self.forget_file(copy);
+                originals.insert(copy, original);
+            }
+            if let EntryChange::Rename { from, to, .. } = change {
+                self.rename_written(to, from);
+            }
+            lost.insert(0, change.to_lost_change());
+        }
+        if loss.files.is_empty() {
+            return Ok(());
+        }
+
+        // The names of a file share one state.
+        let mut rollbacks = BTreeMap::new();
+        for (path, metadata) in list_files(&self.root) {
+            let id = originals
+                .get(&metadata.ino())
+                .copied()
+                .unwrap_or(metadata.ino());
+            let sample = || {
+                self.model
+                    .roll_back(loss, id, metadata.len(), &mut self.random)
+            };
+            let Some(rollback) = rollbacks.entry(id).or_insert_with(sample) else {
+                continue;
+            };
+
+            let file = open_for_edit(&root, &path)?;
+            let count = rewrite(&file, &file.metadata()?, rollback)?;
+            let path = path.to_string_lossy().into_owned();
+            if rollback.undoes_truncation {
+                lost.push(LostChange::Truncation(path));
+            } else if count > 0 {
+                lost.push(LostChange::Bytes { path, count });
+            }
+        }
+        Ok(())
+    }
 }
 
 /// Returns the regular files under `root`, ordered by relative path. Does not follow symlinks, and
@@ -80,18 +114,18 @@ fn list_files(root: &Path) -> BTreeMap<PathBuf, Metadata> {
 }
 
 /// Edits a file, and returns the number of bytes that were changed or cut off.
-fn rewrite(file: &File, metadata: &Metadata, rollback: &Rollback<'_>) -> io::Result<u64> {
+fn rewrite(file: &File, metadata: &Metadata, rollback: &Rollback) -> io::Result<u64> {
     if rollback.len != metadata.len() {
         file.set_len(rollback.len)?;
     }
 
     let mut count = metadata.len().saturating_sub(rollback.len);
-    for &(offset, old) in &rollback.writes {
+    for (offset, old) in &rollback.writes {
         let mut new = vec![0; old.len()];
-        file.read_exact_at(&mut new, offset)?;
-        if new != old {
+        file.read_exact_at(&mut new, *offset)?;
+        if new != *old {
             count += new.iter().zip(old).filter(|(new, old)| new != old).count() as u64;
-            file.write_all_at(old, offset)?;
+            file.write_all_at(old, *offset)?;
         }
     }
     Ok(count)

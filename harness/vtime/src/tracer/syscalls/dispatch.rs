@@ -84,9 +84,9 @@ fn choose_action(world: &mut World, call: &Syscall, row: &Row) -> SyscallAction 
         return fail_with(errno);
     }
     if let Some(effect) = row.disk_effect
-        && let Some(action) = disk::observe(world, call, effect)
+        && let Some(outcome) = disk::observe(world, call, effect)
     {
-        return action;
+        return outcome.into_action(world, call);
     }
 
     // The call may have been trapped only for the sake of simulated disks or of exploration.

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use super::disk::{self, ContentChange, DiskEffect};
+use super::disk::{self, DiskEffect};
 use super::fd_probe::charge_repeated_lookup;
 use super::{Syscall, SyscallAction, fifos, host, metadata, paths, procfs};
 use crate::image::page::PATH_ADDRESSES;
@@ -68,8 +68,8 @@ pub(super) fn mmap(world: &mut World, call: &Syscall) -> SyscallAction {
     metadata::record_mapping(world, call);
 
     // With `Row::on_disk`, every other `mmap` would be trapped too.
-    let effect = DiskEffect::Contents(ContentChange::Map);
-    disk::observe(world, call, effect).unwrap_or(SyscallAction::PassThrough)
+    disk::observe(world, call, DiskEffect::Map);
+    SyscallAction::PassThrough
 }
 
 /// Handles a call that gives the thread its own descriptor table.

@@ -1,199 +1,233 @@
 //! System calls that change the contents of a file through a descriptor.
 
-use std::fs::{self, File};
+use std::fmt;
+use std::fs::File;
 use std::ops::Range;
-use std::os::unix::fs::MetadataExt;
 
 use hardware::DiskMode;
+use nix::errno::Errno;
 
-use super::{OpenFile, sync};
+use super::sync::{SyncRequest, sync};
+use super::write_calls::{FdInfo, WriteCall, file_range};
+use super::{Outcome, find_file};
+use crate::model::disk::{BLOCK_BYTES, Change, MAX_FILE_BYTES, SyncScope};
 use crate::tracer::World;
+use crate::tracer::disk::OpenFile;
+use crate::tracer::disk::text_logs::SAMPLE_BYTES;
+use crate::tracer::syscalls::Syscall;
 
-use crate::tracer::syscalls::{Syscall, SyscallAction, fail_with};
-
-/// A way to change a file through a descriptor. Writes are named after their system calls.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ContentChange {
-    Write,
-    Pwrite,
-    Writev,
-    Pwritev,
-    Pwritev2,
-    Sendfile,
-    Splice,
-    Truncate,
-    Allocate,
-    Map,
+/// A regular file on a node's disk that is open for writing.
+struct Target {
+    node: usize,
+    file: OpenFile,
+    info: FdInfo,
 }
 
-impl ContentChange {
-    /// Returns the descriptor that the call writes to.
-    fn descriptor(self, call: &Syscall) -> i32 {
-        match self {
-            Self::Write
-            | Self::Pwrite
-            | Self::Writev
-            | Self::Pwritev
-            | Self::Pwritev2
-            | Self::Sendfile
-            | Self::Truncate
-            | Self::Allocate => call.int_arg(0),
-            Self::Splice => call.int_arg(2),
-            Self::Map => call.int_arg(4),
-        }
+/// The effect of a fault on a change.
+struct Obstacle {
+    fault: usize,
+    errno: Errno,
+    /// The offset up to which a write succeeds.
+    limit: u64,
+}
+
+impl Target {
+    fn find(world: &World, call: &Syscall, fd: i32) -> Option<Self> {
+        let file = find_file(world, call, fd).filter(|file| file.metadata.is_file())?;
+        let info = FdInfo::read(world, call, fd)?;
+        let is_writable = info.flags & libc::O_ACCMODE != libc::O_RDONLY;
+        is_writable.then(|| Self {
+            node: world.node_index(call.thread),
+            file,
+            info,
+        })
     }
 
-    /// Returns the bytes that a write may change, or `None` if its arguments are unreadable or the
-    /// call is not a write.
-    fn write_range(self, call: &Syscall, position: u64) -> Option<Range<u64>> {
-        let start = self.write_offset(call, position)?;
-        let count = match self {
-            Self::Write | Self::Pwrite => call.args[2],
-            Self::Writev | Self::Pwritev | Self::Pwritev2 => vector_bytes(call)?,
-            Self::Sendfile => call.args[3],
-            Self::Splice => call.args[4],
-            Self::Truncate | Self::Allocate | Self::Map => return None,
+    /// Returns the fault that affects a change which needs space for `range`, if any.
+    fn find_obstacle(&self, world: &mut World, range: Option<&Range<u64>>) -> Option<Obstacle> {
+        let find = |wanted| {
+            world
+                .disks
+                .find_fault(self.node, &self.file.path, |mode| mode == wanted)
         };
-        Some(start..start.saturating_add(count))
+        if let Some((fault, _)) = find(DiskMode::Write) {
+            return Some(Obstacle {
+                fault,
+                errno: Errno::EIO,
+                limit: 0,
+            });
+        }
+
+        let (fault, _) = find(DiskMode::Full)?;
+        let gap = world
+            .disk(self.node)
+            .model
+            .first_gap(self.file.inode(), range?)?;
+        let wanted = (gap.end - gap.start) / BLOCK_BYTES;
+        let granted = world.disks.take_last_blocks(self.node, fault, wanted);
+        Some(Obstacle {
+            fault,
+            errno: Errno::ENOSPC,
+            limit: gap.start + granted * BLOCK_BYTES,
+        })
     }
 
-    /// Returns the offset at which a write starts, given the file position.
-    fn write_offset(self, call: &Syscall, position: u64) -> Option<u64> {
-        let offset = call.args[3];
-        match self {
-            Self::Write | Self::Writev | Self::Sendfile => Some(position),
-            Self::Pwritev2 if offset == u64::MAX => Some(position),
-            Self::Pwrite | Self::Pwritev | Self::Pwritev2 => Some(offset),
-            // `splice` and `copy_file_range` take an optional pointer to the offset.
-            Self::Splice if offset == 0 => Some(position),
-            Self::Splice => call.memory.read_u64(offset),
-            Self::Truncate | Self::Allocate | Self::Map => None,
+    fn is_text_log(&self, world: &mut World, call: &Syscall, write: WriteCall) -> bool {
+        let mut sample = Vec::new();
+        for part in write.buffers(call) {
+            let length = (SAMPLE_BYTES - sample.len()).min(part.length as usize);
+            sample.extend(
+                call.memory
+                    .read_vec(part.address, length)
+                    .unwrap_or_default(),
+            );
         }
+        let disk = world.disks.get(&world.nodes, self.node, world.now_ns);
+        disk.is_text_log(
+            &self.file.path,
+            self.file.inode(),
+            &sample,
+            world.files.opened_files(),
+        )
     }
 
-    /// Returns whether the call needs more space for a file of `size` bytes.
-    fn is_growing(self, call: &Syscall, info: &FdInfo, size: u64) -> bool {
-        match self {
-            Self::Truncate | Self::Map => false,
-            Self::Allocate => {
-                let [_, _, offset, length, ..] = call.args;
-                offset.saturating_add(length) > size
-            }
-            _ if info.flags & libc::O_APPEND != 0 => true,
-            _ => self
-                .write_range(call, info.position)
-                .is_some_and(|range| range.end > size),
+    /// Records changes that succeed or fail together. `space` is the range that they allocate.
+    fn change_layout(
+        &self,
+        world: &mut World,
+        changes: &[Change],
+        space: Option<&Range<u64>>,
+        line: fmt::Arguments<'_>,
+    ) -> Option<Outcome> {
+        if let Some(Obstacle { fault, errno, .. }) = self.find_obstacle(world, space) {
+            world.disks.hit(self.node, fault, &self.file.path, false);
+            world
+                .disk(self.node)
+                .log(self.node, format_args!("{line}: {errno:?}"));
+            return Some(Outcome::failure(errno as i32));
         }
+
+        let disk = world.disk(self.node);
+        for change in changes {
+            disk.before_change(self.node, &self.file, change);
+        }
+        disk.log(self.node, line);
+        None
     }
 }
 
-/// Returns the total length of the buffers of `writev` or one of its variants.
-fn vector_bytes(call: &Syscall) -> Option<u64> {
-    let [_, iov, iov_count, ..] = call.args;
-    let parts = call.read_iovecs(iov, iov_count).ok()?;
-    let lengths = parts.iter().map(|part| part.length);
-    Some(lengths.fold(0, u64::saturating_add))
+/// Handles a write. A fault shortens it or makes it fail, and `O_DSYNC` adds a sync of its range.
+pub(super) fn write(world: &mut World, call: &Syscall, write: WriteCall) -> Option<Outcome> {
+    let fd = write.descriptor(call);
+    let mut target = Target::find(world, call, fd)?;
+    target.info.flags |= write.status_flags(call);
+    let Target {
+        node,
+        ref file,
+        ref info,
+    } = target;
+    let mut range = write.range(world, call, info, file.metadata.len())?;
+
+    let mut line = format!(
+        "write {:?}, {} bytes at {}",
+        file.path,
+        range.end - range.start,
+        range.start
+    );
+    let mut args = call.args;
+    if let Some(Obstacle {
+        fault,
+        errno,
+        limit,
+    }) = target.find_obstacle(world, Some(&range))
+    {
+        let is_append = range.start == file.metadata.len();
+        let is_text_log = is_append && target.is_text_log(world, call, write);
+        world.disks.hit(node, fault, &file.path, is_text_log);
+
+        let count = limit.saturating_sub(range.start);
+        let Some(shortened) = write.shorten(call, count).filter(|_| count > 0) else {
+            world
+                .disk(node)
+                .log(node, format_args!("{line}: {errno:?}"));
+            return Some(Outcome::failure(errno as i32));
+        };
+        args = shortened;
+        range.end = limit;
+        line += &format!(": only {count} written");
+    }
+
+    let disk = world.disk(node);
+    disk.before_change(node, file, &Change::Write(range.clone()));
+    disk.log(node, format_args!("{line}"));
+
+    let mut outcome = Outcome::default();
+    // `O_SYNC` includes this bit.
+    if info.flags & libc::O_DSYNC != 0 {
+        let is_data_only = info.flags & libc::O_SYNC != libc::O_SYNC;
+        let request = SyncRequest {
+            name: if is_data_only { "O_DSYNC" } else { "O_SYNC" },
+            scope: SyncScope::File {
+                id: file.inode().id,
+                range,
+                is_data_only,
+            },
+            path: file.path.clone(),
+            fd: Some(fd),
+        };
+        outcome = sync(world, call, [request]);
+    }
+    Some(Outcome {
+        args: Some(args),
+        ..outcome
+    })
 }
 
-/// Saves the bytes that the call is about to change. Returns an action only for a disk error, or
-/// for a synchronous write, which waits like a sync before the kernel executes it.
-pub(super) fn observe(
-    world: &mut World,
-    call: &Syscall,
-    change: ContentChange,
-) -> Option<SyscallAction> {
-    let fd = change.descriptor(call);
-    let file = OpenFile::find(world, call, fd).filter(|file| file.metadata.is_file())?;
-    let fdinfo = fs::read_to_string(format!("/proc/{}/fdinfo/{fd}", call.tid()));
-    let mut info = FdInfo::parse(&world.failures.check_resources(fdinfo)?)?;
-    if info.flags & libc::O_ACCMODE == libc::O_RDONLY {
+/// Handles `ftruncate`, which needs no space.
+pub(super) fn truncate(world: &mut World, call: &Syscall) -> Option<Outcome> {
+    let target = Target::find(world, call, call.int_arg(0))?;
+    let len = call.args[1];
+    if len > MAX_FILE_BYTES {
         return None;
     }
+    let line = format_args!("truncate {:?} to {len} bytes", target.file.path);
+    target.change_layout(world, &[Change::SetLen(len)], None, line)
+}
 
-    if change == ContentChange::Pwritev2 {
-        info.add_pwritev2_flags(call.int_arg(5));
-    }
+/// Handles `fallocate`.
+pub(super) fn allocate(world: &mut World, call: &Syscall) -> Option<Outcome> {
+    let target = Target::find(world, call, call.int_arg(0))?;
+    let mode = call.int_arg(1);
+    let [_, _, offset, count, ..] = call.args;
+    let range = file_range(offset, count)?;
 
-    let node = world.node_index(call.thread);
-    let id = file.metadata.ino();
-    let errno = |mode| match mode {
-        DiskMode::Write => (change != ContentChange::Map).then_some(libc::EIO),
-        DiskMode::Full => {
-            let is_growing = change.is_growing(call, &info, file.metadata.len());
-            is_growing.then_some(libc::ENOSPC)
-        }
-        DiskMode::Flip | DiskMode::Truncate | DiskMode::Sync | DiskMode::Slow(_) => None,
+    let hole = Change::PunchHole(range.clone());
+    let keeps_size = mode & libc::FALLOC_FL_KEEP_SIZE != 0;
+    let allocation = if keeps_size {
+        Change::Reserve(range.clone())
+    } else {
+        Change::Allocate(range.clone())
     };
-
-    if let Some(errno) = world.disks.hit_fault(node, &file.path, errno) {
-        return Some(fail_with(errno));
-    }
-
-    world.disk(node).record_writer(&file.path, node);
-    let range = match change {
-        ContentChange::Map => {
-            let mapped = world.failures.check_resources(File::open(&file.link))?;
-            world.disk(node).before_mmap(node, id, mapped, &file.path);
-            return None;
+    let (verb, changes, space) = match mode & !libc::FALLOC_FL_KEEP_SIZE {
+        0 => ("allocate", vec![allocation], Some(&range)),
+        libc::FALLOC_FL_PUNCH_HOLE if keeps_size => ("punch", vec![hole], None),
+        libc::FALLOC_FL_ZERO_RANGE => ("zero", vec![hole, allocation], Some(&range)),
+        // All later blocks move at once. The model learns the new length afterwards.
+        libc::FALLOC_FL_COLLAPSE_RANGE | libc::FALLOC_FL_INSERT_RANGE => {
+            ("shift", vec![Change::SetLen(offset)], None)
         }
-        ContentChange::Truncate => call.args[1]..u64::MAX,
-        ContentChange::Allocate => fallocate_range(call),
-        // `O_SYNC` includes this bit.
-        _ if info.flags & libc::O_DSYNC != 0 => {
-            world.disk(node).set_write_through(id);
-            return Some(sync(world, call, vec![file.into_sync_target()]));
-        }
-        _ => {
-            world.disk(node).before_buffered_write(id, &file.path);
-            let is_append = info.flags & libc::O_APPEND != 0;
-            if is_append {
-                0..0
-            } else {
-                change.write_range(call, info.position)?
-            }
-        }
+        _ => return Some(Outcome::failure(libc::EOPNOTSUPP)),
     };
+    let line = format_args!("{verb} {:?}, {count} bytes at {offset}", target.file.path);
+    target.change_layout(world, &changes, space, line)
+}
 
-    world
-        .disk(node)
-        .before_write(node, &file.link, &file.metadata, range);
+/// Handles an `mmap` call that can change its file.
+pub(super) fn map(world: &mut World, call: &Syscall) -> Option<Outcome> {
+    let Target { node, file, .. } = Target::find(world, call, call.int_arg(4))?;
+    let reader = world.failures.check_resources(File::open(&file.link))?;
+    let disk = world.disk(node);
+    disk.before_mmap(node, &file, reader);
+    disk.log(node, format_args!("mmap {:?} for writing", file.path));
     None
-}
-
-/// The file position and the status flags of a descriptor.
-struct FdInfo {
-    position: u64,
-    flags: i32,
-}
-
-impl FdInfo {
-    /// Parses the contents of `/proc/PID/fdinfo/FD`.
-    fn parse(text: &str) -> Option<Self> {
-        let field = |name| text.lines().find_map(|line| line.strip_prefix(name));
-        let flags = i32::from_str_radix(field("flags:")?.trim(), 8).ok()?;
-        let position = field("pos:")?.trim().parse().ok()?;
-        Some(Self { position, flags })
-    }
-
-    /// Adds the status flags that have the effect of these `RWF_*` flags.
-    fn add_pwritev2_flags(&mut self, flags: i32) {
-        if flags & (libc::RWF_SYNC | libc::RWF_DSYNC) != 0 {
-            self.flags |= libc::O_DSYNC;
-        }
-        if flags & libc::RWF_APPEND != 0 {
-            self.flags |= libc::O_APPEND;
-        }
-    }
-}
-
-/// Returns the existing bytes that `fallocate` may change.
-fn fallocate_range(call: &Syscall) -> Range<u64> {
-    let [_, mode, offset, count, ..] = call.args;
-    match mode as i32 & !libc::FALLOC_FL_KEEP_SIZE {
-        0 => 0..0,
-        libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_ZERO_RANGE => {
-            offset..offset.saturating_add(count)
-        }
-        _ => offset..u64::MAX,
-    }
 }

@@ -1,221 +1,109 @@
 //! Observes the system calls that change files or make them durable, if disks are simulated.
 //!
-//! Syncs are emulated. All other calls are recorded on entry and then handled as usual.
+//! Syncs are emulated. All other calls are recorded on entry, and the kernel executes them unless a
+//! fault makes them fail.
 
 mod contents;
 mod names;
+mod sync;
+mod write_calls;
 
-use std::fs::{self, Metadata};
-use std::ops::Range;
-use std::os::unix::fs::MetadataExt;
+use std::fs;
 use std::path::{Path, PathBuf};
 
-use hardware::DiskMode;
-
-use super::{Syscall, SyscallAction, fail_with};
+use super::{Syscall, SyscallAction};
 use crate::aliases::HIDDEN_PREFIX;
-use crate::model::disk::SyncScope;
+use crate::command::TimeNs;
 use crate::model::files::NODE_SHM_DIR;
-use crate::sys::procfs;
 use crate::tracer::World;
-use crate::tracer::disk::{BlindSpot, WHOLE_FILE};
-use crate::tracer::mappings::Mapping;
-use crate::tracer::state::WaitReason;
-pub(super) use contents::ContentChange;
+use crate::tracer::disk::OpenFile;
+use crate::tracer::state::{Fixups, WaitReason};
 pub(super) use names::NameChange;
-
-/// An `msync` of more mappings than this syncs the whole disk, which reads each file only once.
-const MAX_MSYNC_TARGETS: usize = 16;
+pub(super) use sync::SyncCall;
+pub(super) use write_calls::WriteCall;
 
 /// The effect of a system call on a simulated disk.
 #[derive(Clone, Copy)]
 pub(super) enum DiskEffect {
     /// Changes a file or directory by its path.
     Name(NameChange),
-    /// Changes a file through a descriptor.
-    Contents(ContentChange),
-    /// Syncs the descriptor in the first argument.
-    SyncFile,
-    /// Syncs the files that are mapped in a range of memory.
-    SyncMappings,
-    /// Syncs the whole disk.
-    SyncAll,
-    /// Starts writes that the tracer cannot see.
-    AsyncIo,
+    Write(WriteCall),
+    Truncate,
+    Allocate,
+    Map,
+    Sync(SyncCall),
 }
 
-/// Records the call's effect on the node's disk. Returns `None` if the call's handler must decide
-/// on the action.
-pub(super) fn observe(
-    world: &mut World,
-    call: &Syscall,
-    effect: DiskEffect,
-) -> Option<SyscallAction> {
-    if !world.settings.simulates_disks || call.is_retry {
-        return None;
-    }
-
-    let targets = match effect {
-        DiskEffect::Name(change) => {
-            names::observe(world, call, change);
-            return None;
-        }
-        DiskEffect::Contents(change) => return contents::observe(world, call, change),
-        DiskEffect::AsyncIo => {
-            let node = world.node_index(call.thread);
-            world.disk(node).record_blind_spot(BlindSpot::AsyncIo);
-            return Some(SyscallAction::PassThrough);
-        }
-        DiskEffect::SyncFile => match OpenFile::find(world, call, call.int_arg(0)) {
-            Some(file) => vec![file.into_sync_target()],
-            None => Vec::new(),
-        },
-        DiskEffect::SyncMappings => msync_targets(world, call).unwrap_or_default(),
-        DiskEffect::SyncAll => vec![SyncTarget::whole_disk()],
-    };
-
-    let action = sync(world, call, targets);
-    if let SyscallAction::Block(..) = action {
-        world.set_result(call.thread, 0);
-    }
-    Some(action)
+/// The decision of a disk about a call.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Outcome {
+    /// The arguments with which the kernel executes the call. Without any, the call returns 0.
+    pub(super) args: Option<[u64; 6]>,
+    /// The error that replaces the result.
+    pub(super) errno: Option<i32>,
+    /// The time until which the caller waits for the disk. Signals do not interrupt that.
+    pub(super) end_ns: Option<TimeNs>,
 }
 
-/// The data that a call makes durable.
-struct SyncTarget {
-    scope: SyncScope,
-    /// The bytes of a mapped file.
-    range: Range<u64>,
-    /// The path relative to the disk.
-    path: PathBuf,
-}
-
-impl SyncTarget {
-    fn whole_disk() -> Self {
+impl Outcome {
+    fn failure(errno: i32) -> Self {
         Self {
-            scope: SyncScope::AllFiles,
-            range: WHOLE_FILE,
-            path: ".".into(),
+            errno: Some(errno),
+            ..Self::default()
         }
+    }
+
+    pub(super) fn into_action(self, world: &mut World, call: &Syscall) -> SyscallAction {
+        let result = self.errno.map(|errno| -i64::from(errno));
+        if let Some(args) = self.args {
+            let fixups = Fixups {
+                result,
+                disk_wait_ns: self.end_ns,
+                ..Fixups::default()
+            };
+            return call.pass_with_args(world, args, fixups);
+        }
+        if self.end_ns.is_none() {
+            return SyscallAction::Return(result.unwrap_or(0));
+        }
+        world.set_result(call.thread, result.unwrap_or(0));
+        SyscallAction::Block(WaitReason::Disk, self.end_ns)
     }
 }
 
-/// Returns the parts of files on the node's disk that an `msync` makes durable, if it waits.
-fn msync_targets(world: &World, call: &Syscall) -> Option<Vec<SyncTarget>> {
-    let [address, length, flags, ..] = call.args;
-    if flags as i32 & libc::MS_SYNC == 0 {
+/// Records the call's effect on the node's disk. Returns `None` if the call is handled as usual.
+pub(super) fn observe(world: &mut World, call: &Syscall, effect: DiskEffect) -> Option<Outcome> {
+    if world.settings.disks.is_none() || call.is_retry {
         return None;
     }
-
-    let maps = world
-        .failures
-        .check_resources(procfs::read_text(call.tid(), "maps"))?;
-    let addresses = address..address.saturating_add(length);
-    let targets: Vec<_> = maps
-        .lines()
-        .filter_map(Mapping::parse)
-        .filter_map(|mapping| mapped_target(world, call, &mapping, &addresses))
-        .collect();
-
-    if targets.len() > MAX_MSYNC_TARGETS {
-        return Some(vec![SyncTarget::whole_disk()]);
+    match effect {
+        DiskEffect::Name(change) => names::observe(world, call, change),
+        DiskEffect::Write(write) => contents::write(world, call, write),
+        DiskEffect::Truncate => contents::truncate(world, call),
+        DiskEffect::Allocate => contents::allocate(world, call),
+        DiskEffect::Map => contents::map(world, call),
+        DiskEffect::Sync(sync) => sync::observe(world, call, sync),
     }
-    Some(targets)
 }
 
-/// Returns the part of a file on the node's disk that a shared mapping has at `addresses`.
-fn mapped_target(
-    world: &World,
-    call: &Syscall,
-    mapping: &Mapping<'_>,
-    addresses: &Range<u64>,
-) -> Option<SyncTarget> {
-    let start = addresses.start.max(mapping.start);
-    let end = addresses.end.min(mapping.end);
-    if !mapping.is_shared() || start >= end {
-        return None;
+/// Returns the file or directory of a descriptor, if it is on the node's disk.
+fn find_file(world: &World, call: &Syscall, fd: i32) -> Option<OpenFile> {
+    let link = call.fd_link(fd);
+    let mut path = path_on_disk(world, call, &fs::read_link(&link).ok()?)?;
+    let metadata = fs::metadata(&link).ok()?;
+    // The name of an `O_TMPFILE` is its inode number, which varies between runs.
+    if path.as_os_str().as_encoded_bytes().ends_with(b" (deleted)") {
+        path.set_file_name("(deleted)");
     }
-
-    let absolute = mapping.path()?;
-    let path = path_on_disk(world, call, absolute)?;
-    let scope = match absolute.metadata() {
-        Ok(metadata) => SyncScope::File(metadata.ino()),
-        // The mapping may have been made through a link that has since been removed.
-        Err(_) => SyncScope::AllFiles,
-    };
-
-    let to_file_offset = |address| address - mapping.start + mapping.offset;
-    let range = to_file_offset(start)..to_file_offset(end);
-    Some(SyncTarget { scope, range, path })
-}
-
-/// Starts a sync, and blocks the thread until it completes. Signals do not interrupt the wait.
-fn sync(world: &mut World, call: &Syscall, targets: Vec<SyncTarget>) -> SyscallAction {
-    let node = world.node_index(call.thread);
-    let now_ns = world.thread_process(call.thread).event_time_ns();
-    // `sync` has no way to report an error.
-    let can_fail = call.number != libc::SYS_sync;
-
-    let mut end_ns = None;
-    for SyncTarget { scope, range, path } in targets {
-        let errno = |mode| (can_fail && mode == DiskMode::Sync).then_some(libc::EIO);
-        if let Some(errno) = world.disks.hit_fault(node, &path, errno) {
-            return fail_with(errno);
-        }
-        let delay_ns = world.disks.hit_fault(node, &path, |mode| match mode {
-            DiskMode::Slow(ms) => Some(ms * 1_000_000),
-            DiskMode::Flip
-            | DiskMode::Truncate
-            | DiskMode::Write
-            | DiskMode::Sync
-            | DiskMode::Full => None,
-        });
-        let disk = world.disk(node);
-        disk.record_stores(scope, range);
-        let synced_ns = disk.begin_sync(scope, now_ns + delay_ns.unwrap_or(0));
-        end_ns = end_ns.max(Some(synced_ns));
-    }
-
-    let Some(end_ns) = end_ns else {
-        return SyscallAction::Return(0);
-    };
-    world.disks.record_sync(node, end_ns);
-    SyscallAction::Block(WaitReason::Disk, Some(end_ns))
-}
-
-/// A file or directory on the node's disk that a tracee has open.
-struct OpenFile {
-    /// The descriptor's link in `/proc`.
-    link: PathBuf,
-    /// The path relative to the disk.
-    path: PathBuf,
-    metadata: Metadata,
-}
-
-impl OpenFile {
-    fn into_sync_target(self) -> SyncTarget {
-        SyncTarget {
-            scope: SyncScope::File(self.metadata.ino()),
-            range: WHOLE_FILE,
-            path: self.path,
-        }
-    }
-
-    fn find(world: &World, call: &Syscall, fd: i32) -> Option<Self> {
-        let link = call.fd_link(fd);
-        let absolute = fs::read_link(&link).ok()?;
-        let path = path_on_disk(world, call, &absolute)?;
-        let metadata = fs::metadata(&link).ok()?;
-        Some(Self {
-            link,
-            path,
-            metadata,
-        })
-    }
+    Some(OpenFile {
+        link,
+        path,
+        metadata,
+    })
 }
 
 /// Converts a canonical path to a path relative to the node's disk.
-fn path_on_disk(world: &World, call: &Syscall, path: &Path) -> Option<PathBuf> {
+pub(super) fn path_on_disk(world: &World, call: &Syscall, path: &Path) -> Option<PathBuf> {
     let node = &world.nodes[world.node_index(call.thread)];
     let relative = path.strip_prefix(&node.directory).ok()?;
     let is_hidden = relative

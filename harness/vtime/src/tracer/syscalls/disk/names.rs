@@ -6,11 +6,14 @@ use std::os::fd::AsRawFd;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
-use cap_std::fs::Dir;
+use cap_std::fs::{Dir, MetadataExt};
+use hardware::DiskMode;
 
-use super::path_on_disk;
+use super::{Outcome, path_on_disk};
+use crate::model::disk::{Change, MAX_FILE_BYTES};
 use crate::sys::fd::open_in_root;
 use crate::tracer::World;
+use crate::tracer::disk::OpenFile;
 use crate::tracer::disk::entries::{EntryChange, RemovedEntry, exists, open_file, open_root};
 use crate::tracer::syscalls::{PathArg, Syscall};
 
@@ -25,6 +28,8 @@ pub(crate) enum NameChange {
     /// Sets its length to the second argument.
     Truncate,
     Create,
+    /// Like `Create`, but needs a free block.
+    CreateDirectory,
     Remove,
     /// Links the second path to it.
     Link,
@@ -35,7 +40,10 @@ pub(crate) enum NameChange {
 }
 
 /// Records the change that the call requests, if it affects the node's disk.
-pub(super) fn observe(world: &mut World, call: &Syscall, change: NameChange) {
+pub(super) fn observe(world: &mut World, call: &Syscall, change: NameChange) -> Option<Outcome> {
+    world
+        .disk(world.node_index(call.thread))
+        .notice_closed_files();
     let paths = call.path_args;
     let mut request = Request { world, call };
     match change {
@@ -46,12 +54,14 @@ pub(super) fn observe(world: &mut World, call: &Syscall, change: NameChange) {
         }
         NameChange::CreateOrEmpty => request.open(paths[0], libc::O_CREAT | libc::O_TRUNC),
         NameChange::Truncate => request.truncate(paths[0], call.args[1]),
-        NameChange::Create => request.create(paths[0]),
+        NameChange::Create => request.create(paths[0], EntryChange::Create),
+        NameChange::CreateDirectory => return request.create_directory(paths[0]),
         NameChange::Remove => request.remove(paths[0]),
-        NameChange::Link => request.create(paths[1]),
+        NameChange::Link => request.create(paths[1], EntryChange::Link),
         NameChange::Rename => request.rename(paths[0], paths[1], 0),
         NameChange::RenameWithFlags => request.rename(paths[0], paths[1], call.args[4] as u32),
     };
+    None
 }
 
 /// A system call with paths. Its methods return `None` if there is nothing to record.
@@ -62,14 +72,19 @@ struct Request<'a> {
 
 impl Request<'_> {
     fn open(&mut self, path: PathArg, flags: i32) -> Option<()> {
-        let is_created = flags & libc::O_CREAT != 0 && self.create(path).is_some();
-        if is_created || flags & libc::O_TRUNC == 0 {
+        let is_created =
+            flags & libc::O_CREAT != 0 && self.create(path, EntryChange::Create).is_some();
+        if is_created || flags & (libc::O_TRUNC | libc::O_EXCL | libc::O_PATH) != libc::O_TRUNC {
             return None;
         }
         self.truncate(path, 0)
     }
 
     fn truncate(&mut self, path: PathArg, len: u64) -> Option<()> {
+        if len > MAX_FILE_BYTES {
+            return None;
+        }
+
         let path = self.canonicalize(&self.read_path(path)?)?;
         let path = path_on_disk(self.world, self.call, &path)?;
         let file = self
@@ -81,16 +96,45 @@ impl Request<'_> {
 
         let node = self.node();
         let disk = self.world.disk(node);
-        disk.before_write(node, &link, &metadata, len..u64::MAX);
+        disk.log(node, format_args!("truncate {path:?} to {len} bytes"));
+        disk.before_change(
+            node,
+            &OpenFile {
+                link,
+                path,
+                metadata,
+            },
+            &Change::SetLen(len),
+        );
         Some(())
     }
 
-    fn create(&mut self, path: PathArg) -> Option<()> {
+    fn create(&mut self, path: PathArg, change: fn(PathBuf) -> EntryChange) -> Option<()> {
         let path = self.entry(path)?;
         if exists(&self.root()?, &path) {
             return None;
         }
-        self.record(Ok(EntryChange::Create(path)))
+        self.record(Ok(change(path)))
+    }
+
+    /// Returns an outcome only if the disk is full.
+    fn create_directory(&mut self, arg: PathArg) -> Option<Outcome> {
+        let node = self.node();
+        let path = self.entry(arg)?;
+        if let Some((fault, _)) = self
+            .world
+            .disks
+            .find_fault(node, &path, |mode| mode == DiskMode::Full)
+            && !exists(&self.root()?, &path)
+        {
+            self.world.disks.hit(node, fault, &path, false);
+            self.world
+                .disk(node)
+                .log(node, format_args!("create {path:?}: ENOSPC"));
+            return Some(Outcome::failure(libc::ENOSPC));
+        }
+        self.create(arg, EntryChange::Create);
+        None
     }
 
     fn remove(&mut self, path: PathArg) -> Option<()> {
@@ -107,7 +151,11 @@ impl Request<'_> {
                 let replaced = RemovedEntry::capture(&self.root()?, &to);
                 replaced.map(|replaced| EntryChange::Rename { from, to, replaced })
             }
-            // An exchange, or a rename into or out of the disk.
+            (Some(from), Some(to)) if flags == libc::RENAME_EXCHANGE => {
+                let id = self.root()?.symlink_metadata(&from).ok()?.ino();
+                Ok(EntryChange::Exchange([from, to], id))
+            }
+            // A rename into or out of the disk.
             _ => Err(io::ErrorKind::Unsupported.into()),
         };
         self.record(change)
@@ -118,7 +166,7 @@ impl Request<'_> {
         let node = self.node();
         match self.world.failures.check_resources(change) {
             Some(change) => self.world.disk(node).before_entry_change(node, change),
-            None => self.world.disk(node).commit_directories(),
+            None => self.world.disk(node).model.commit_all(),
         }
         Some(())
     }

@@ -8,6 +8,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 
+use super::disk::path_on_disk;
 use super::{Syscall, SyscallAction, fd_probe};
 use crate::aliases::PROGRAM_ROOT;
 use crate::host_time::to_unix_ns;
@@ -220,7 +221,7 @@ pub(super) fn rewrite_result(world: &mut World, call: &Syscall, stat: StatCall) 
         StatCall::Stat | StatCall::Lstat | StatCall::Fstat | StatCall::Fstatat => &STAT,
         StatCall::Statx => &STATX,
         StatCall::Statfs => {
-            rewrite_statfs(call);
+            rewrite_statfs(world, call);
             return;
         }
     };
@@ -232,9 +233,9 @@ pub(super) fn rewrite_result(world: &mut World, call: &Syscall, stat: StatCall) 
     }
 }
 
-/// Rewrites a `struct statfs` to describe a half-empty ext4 file system of 256 GiB. A file system
-/// without blocks, such as `/proc`, is left as it is.
-fn rewrite_statfs(call: &Syscall) {
+/// Rewrites a `struct statfs` to describe an ext4 file system of 256 GiB, which is half empty
+/// unless a fault fills it. A file system without blocks, such as `/proc`, is left as it is.
+fn rewrite_statfs(world: &World, call: &Syscall) {
     const TOTAL: u64 = 1 << 26;
     const FREE: u64 = TOTAL / 2;
     const ST_VALID: u64 = 0x20;
@@ -245,12 +246,15 @@ fn rewrite_statfs(call: &Syscall) {
         return;
     }
 
+    let is_full = world.disks.is_full(world.node_index(call.thread))
+        && real_path(call).is_some_and(|path| path_on_disk(world, call, &path).is_some());
+    let free_blocks = if is_full { 0 } else { FREE };
     let fields = [
         libc::EXT4_SUPER_MAGIC as u64, // f_type
         BLOCK_BYTES,                   // f_bsize
         TOTAL,                         // f_blocks
-        FREE,                          // f_bfree
-        FREE,                          // f_bavail
+        free_blocks,                   // f_bfree
+        free_blocks,                   // f_bavail
         TOTAL,                         // f_files
         FREE,                          // f_ffree
         0,                             // f_fsid

@@ -6,9 +6,9 @@ use super::conditions::*;
 use super::row::{Row, Wait};
 use crate::arch::legacy;
 use crate::tracer::syscalls::PathArg::{At, Cwd, Target};
-use crate::tracer::syscalls::condition::Condition::{Exploring, Not, OnNetwork};
-use crate::tracer::syscalls::disk::DiskEffect::{self, Contents, Name};
-use crate::tracer::syscalls::disk::{ContentChange, NameChange};
+use crate::tracer::syscalls::condition::Condition::{Not, OnNetwork};
+use crate::tracer::syscalls::disk::DiskEffect::{self, Name, Sync, Write};
+use crate::tracer::syscalls::disk::{NameChange, SyncCall, WriteCall};
 use crate::tracer::syscalls::metadata::StatCall;
 use crate::tracer::syscalls::net::SocketCall;
 use crate::tracer::syscalls::nonblocking::RetriedCall;
@@ -50,12 +50,12 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
     Row::trap(libc::SYS_preadv2, reads::preadv),
     Row::send(libc::SYS_write, Transfer::Buffer)
         .only_if(IS_LARGE)
-        .on_disk(Contents(ContentChange::Write))
+        .on_disk(Write(WriteCall::Write))
         .switch_point_if(Not(&IS_LOG))
         .restartable(),
     Row::send(libc::SYS_writev, Transfer::Vector)
         .only_if(OnNetwork)
-        .on_disk(Contents(ContentChange::Writev))
+        .on_disk(Write(WriteCall::Writev))
         .switch_point(),
     Row::send(libc::SYS_sendto, Transfer::Addressed)
         .only_if(IS_LARGE_OR_ADDRESSED)
@@ -69,7 +69,7 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
         .switch_point(),
     Row::send(libc::SYS_sendfile, Transfer::File)
         .only_if(OnNetwork)
-        .on_disk(Contents(ContentChange::Sendfile))
+        .on_disk(Write(WriteCall::Sendfile))
         .switch_point(),
     // Clocks.
     Row::trap(libc::SYS_clock_gettime, clocks::clock_gettime),
@@ -235,10 +235,10 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
     // Directory entries.
     Row::pass(legacy::SYS_mkdir)
         .paths(&[Cwd(0)])
-        .on_disk(Name(NameChange::Create)),
+        .on_disk(Name(NameChange::CreateDirectory)),
     Row::pass(libc::SYS_mkdirat)
         .paths(&[At(0)])
-        .on_disk(Name(NameChange::Create)),
+        .on_disk(Name(NameChange::CreateDirectory)),
     Row::pass(legacy::SYS_mknod).paths(&[Cwd(0)]),
     Row::pass(libc::SYS_mknodat).paths(&[At(0)]),
     Row::pass(legacy::SYS_link)
@@ -276,46 +276,46 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
         .paths(&[Cwd(0)])
         .on_disk(Name(NameChange::Truncate)),
     Row::allow(libc::SYS_ftruncate)
-        .on_disk(Contents(ContentChange::Truncate))
+        .on_disk(DiskEffect::Truncate)
         .switch_point(),
     Row::allow(libc::SYS_fallocate)
-        .on_disk(Contents(ContentChange::Allocate))
+        .on_disk(DiskEffect::Allocate)
         .switch_point(),
     Row::allow(libc::SYS_pwrite64)
-        .on_disk(Contents(ContentChange::Pwrite))
+        .on_disk(Write(WriteCall::Pwrite))
         .switch_point(),
     Row::allow(libc::SYS_pwritev)
-        .on_disk(Contents(ContentChange::Pwritev))
+        .on_disk(Write(WriteCall::Pwritev))
         .switch_point(),
     Row::allow(libc::SYS_pwritev2)
-        .on_disk(Contents(ContentChange::Pwritev2))
+        .on_disk(Write(WriteCall::Pwritev2))
         .switch_point(),
     Row::allow(libc::SYS_splice)
-        .on_disk(Contents(ContentChange::Splice))
+        .on_disk(Write(WriteCall::Splice))
         .switch_point(),
     Row::allow(libc::SYS_copy_file_range)
-        .on_disk(Contents(ContentChange::Splice))
+        .on_disk(Write(WriteCall::Splice))
         .switch_point(),
-    Row::allow(libc::SYS_io_submit).on_disk(DiskEffect::AsyncIo),
     // Syncs flush nothing. The page cache survives a killed process, so programs cannot see the
     // difference, and disk latency is nondeterministic.
     Row::skip(libc::SYS_fsync)
         .only_if(SYNCS_MATTER)
-        .on_disk(DiskEffect::SyncFile),
+        .on_disk(Sync(SyncCall::Fsync)),
     Row::skip(libc::SYS_fdatasync)
         .only_if(SYNCS_MATTER)
-        .on_disk(DiskEffect::SyncFile),
+        .on_disk(Sync(SyncCall::Fdatasync)),
     Row::skip(libc::SYS_msync)
         .only_if(SYNCS_MATTER)
-        .on_disk(DiskEffect::SyncMappings),
+        .on_disk(Sync(SyncCall::Msync)),
     Row::skip(libc::SYS_sync)
         .only_if(SYNCS_MATTER)
-        .on_disk(DiskEffect::SyncAll),
+        .on_disk(Sync(SyncCall::All)),
     Row::skip(libc::SYS_syncfs)
         .only_if(SYNCS_MATTER)
-        .on_disk(DiskEffect::SyncAll),
-    // This call guarantees nothing, so it has no effect on a simulated disk.
-    Row::skip(libc::SYS_sync_file_range).only_if(Exploring),
+        .on_disk(Sync(SyncCall::All)),
+    Row::skip(libc::SYS_sync_file_range)
+        .only_if(SYNCS_MATTER)
+        .on_disk(Sync(SyncCall::Range)),
     // File locks and POSIX message queues.
     Row::retry(libc::SYS_flock, RetriedCall::Flock).restartable(),
     Row::trap(libc::SYS_fcntl, requests::fcntl)
