@@ -75,6 +75,8 @@ pub struct Policy {
     pub has_plain_files: bool,
     /// Limit on the private writable memory of each process, in bytes (`RLIMIT_DATA`).
     pub max_memory_bytes: u64,
+    /// Limit on the length of each file, in bytes (`RLIMIT_FSIZE`). 1 GiB is always allowed.
+    pub max_file_bytes: u64,
 }
 
 fn is_root() -> bool {

@@ -9,7 +9,8 @@ use crate::{Layers, Policy, sys};
 /// Maximum number of processes and threads of a program.
 pub(crate) const MAX_PROCESSES: u64 = 4096;
 const MAX_OPEN_FILES: u64 = 4096;
-const MAX_FILE_SIZE_BYTES: u64 = 1 << 30;
+/// The length that a file may always have. A sparse file takes less space.
+const MIN_FILE_LIMIT_BYTES: u64 = 1 << 30;
 
 /// The only capability that the sandbox retains, so that root can run other users' programs. Mounts
 /// and Landlock still restrict access.
@@ -34,7 +35,10 @@ impl ResourceLimits {
             (libc::RLIMIT_DATA, policy.max_memory_bytes),
             (libc::RLIMIT_NPROC, max_processes),
             (libc::RLIMIT_NOFILE, MAX_OPEN_FILES),
-            (libc::RLIMIT_FSIZE, MAX_FILE_SIZE_BYTES),
+            (
+                libc::RLIMIT_FSIZE,
+                policy.max_file_bytes.max(MIN_FILE_LIMIT_BYTES),
+            ),
             (libc::RLIMIT_CORE, 0),
         ];
         Self(all.map(|(resource, max)| (resource.into(), max)))

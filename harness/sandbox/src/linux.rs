@@ -271,6 +271,7 @@ impl Layers {
             has_plain_files: false,
             is_unprivileged: false,
             max_memory_bytes: u64::MAX,
+            max_file_bytes: 0,
         };
         let Ok(sandbox) = Sandbox::new(&policy, self) else {
             return false;

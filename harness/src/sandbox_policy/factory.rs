@@ -9,7 +9,9 @@ use sandbox::{Access, Policy, Sandbox, View};
 use workloads::event::{ResourceLimit, StartError};
 
 use super::shadow_memory::has_shadow_memory;
-use super::{SETTINGS, Trust, active_layers, files, is_within, memory_limit_bytes};
+use super::{
+    SETTINGS, Trust, active_layers, disk_limit_bytes, files, is_within, memory_limit_bytes,
+};
 use crate::os;
 use crate::program::Program;
 
@@ -142,6 +144,7 @@ impl SandboxFactory {
             is_traced: self.is_traced,
             is_unprivileged,
             has_plain_files: Trust::current().is_graded(),
+            max_file_bytes: disk_limit_bytes(),
             max_memory_bytes: if self.has_shadow_memory {
                 u64::MAX
             } else {

@@ -55,8 +55,10 @@ pub enum Impact {
     Difference,
     /// A replay may differ.
     Nondeterminism,
-    /// A power loss kept changes that a real one could have lost, which can hide a failure.
+    /// A fault spared something that a real one could have hit, which can hide a failure.
     BlindSpot,
+    /// The program was denied a feature of Linux, so its failure may not be its own fault.
+    Refusal,
 }
 
 /// A collection of diagnostics, deduplicated and counted by node and message.
@@ -87,6 +89,11 @@ impl Diagnostics {
     /// Records a limit of the simulation that may have hidden a failure.
     pub fn record_blind_spot(&mut self, node: usize, message: impl Into<String>) {
         self.add(Some(node), message.into(), Impact::BlindSpot);
+    }
+
+    /// Records that a program was denied a feature of Linux.
+    pub fn record_refusal(&mut self, node: usize, message: impl Into<String>) {
+        self.add(Some(node), message.into(), Impact::Refusal);
     }
 
     /// Returns [`Determinism::Exact`], or `Determinism::Virtual` if any nondeterminism was
@@ -124,6 +131,7 @@ impl Diagnostics {
             let kind = match impact {
                 Impact::Difference => "differences from Linux",
                 Impact::Nondeterminism => "sources of nondeterminism",
+                Impact::Refusal => "refused calls",
                 Impact::BlindSpot => "changes that a power loss cannot undo",
             };
             message = format!("had further {kind}, which are not listed");

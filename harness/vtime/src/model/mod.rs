@@ -1,6 +1,7 @@
 //! The tracer's decision logic, as pure state machines without processes, real time or I/O.
 
 pub(crate) mod addresses;
+pub(crate) mod aio;
 pub(crate) mod burst;
 pub(crate) mod clock;
 pub(crate) mod determinism;

@@ -22,6 +22,8 @@ pub(crate) struct Failures {
     is_sigkill_requested: bool,
     /// Whether a program has set `RLIMIT_NPROC`.
     are_forks_limited: bool,
+    /// Whether a program has set `RLIMIT_FSIZE`.
+    pub(super) is_file_size_limited: bool,
 }
 
 impl Failures {
@@ -38,6 +40,7 @@ impl Failures {
     pub(super) fn on_limit_set(&mut self, resource: u32) {
         self.is_sigkill_requested |= matches!(resource, libc::RLIMIT_CPU | libc::RLIMIT_RTTIME);
         self.are_forks_limited |= resource == libc::RLIMIT_NPROC;
+        self.is_file_size_limited |= resource == libc::RLIMIT_FSIZE;
     }
 
     /// Records a failure, unless there was an earlier one.

@@ -9,6 +9,7 @@ use crate::arch::CHILD_TID_ARG;
 use crate::command::ExitStatus;
 use crate::image::page::PageState;
 use crate::memory::TraceeMemory;
+use crate::model::aio::AioState;
 use crate::model::futex::FutexKey;
 use crate::model::signals::SignalAction;
 use crate::sys::trace::{Stop, Tid};
@@ -146,6 +147,7 @@ impl World {
         let process_state = self.tasks.process_mut(process);
         process_state.signal_actions.on_exec();
         process_state.posix_timers.clear();
+        process_state.aio = AioState::default();
         let thread = self.thread_mut(id);
         thread.clear_child_tid = 0;
         thread.fixups = Fixups::default();
@@ -274,9 +276,10 @@ impl World {
         self.resume_vfork_parent(id);
         self.futexes.remove_process(id);
         self.timers.retain(|key| match key {
-            TimerKey::TimerFd(owner, _) | TimerKey::Alarm(owner) | TimerKey::Posix(owner, _) => {
-                *owner != id
-            }
+            TimerKey::TimerFd(owner, _)
+            | TimerKey::Alarm(owner)
+            | TimerKey::Aio(owner)
+            | TimerKey::Posix(owner, _) => *owner != id,
             TimerKey::Thread(_) | TimerKey::Stall(_) => true,
         });
         let process = self.tasks.process_mut(id);
@@ -349,6 +352,11 @@ impl World {
         self.timers.clear(TimerKey::Stall(id));
         self.futexes.cancel(id);
         self.scheduler.remove(id);
+        if self.tasks.threads().contains_key(&id) {
+            self.nodes[self.tasks.node_index(id)]
+                .sigio_owners
+                .remove(&id);
+        }
         self.tasks.remove_thread(id);
     }
 }

@@ -7,6 +7,7 @@ use super::state::{
     GoRuntime, PatchState, Process, ProcessId, ResumeAction, Thread, ThreadId, ThreadState,
 };
 use crate::arch::{self, Registers};
+use crate::model::aio::AioState;
 use crate::model::burst::Burst;
 use crate::model::entropy::Entropy;
 use crate::model::poll_backoff::PollBackoff;
@@ -64,6 +65,7 @@ impl World {
             has_yielded: parent_process.is_some_and(|parent| parent.has_yielded),
             timer_fds: BTreeMap::new(),
             posix_timers: BTreeMap::new(),
+            aio: AioState::default(),
             next_timer_id: 0,
             expects_sigkill: false,
             reaped_status: None,

@@ -12,6 +12,7 @@ use super::instrumentation::Instrumentation;
 use crate::arch::Registers;
 use crate::command::{ExitStatus, TimeNs};
 use crate::image::page::PageState;
+use crate::model::aio::AioState;
 use crate::model::burst::Burst;
 use crate::model::clock::{NodeClock, RESOLUTION_NS};
 use crate::model::entropy::Entropy;
@@ -270,6 +271,7 @@ pub(crate) struct Process {
     /// POSIX timers, by timer ID.
     pub(crate) posix_timers: BTreeMap<i32, PosixTimer>,
     pub(crate) next_timer_id: i32,
+    pub(crate) aio: AioState,
     /// Whether the tracer or a program has sent `SIGKILL` to the process.
     pub(crate) expects_sigkill: bool,
     /// The status that the kernel has reported for the leader. The exit may not be handled yet.
@@ -341,6 +343,8 @@ pub(crate) enum TimerKey {
     Alarm(ProcessId),
     /// A POSIX timer created by `timer_create`, identified by its process and timer ID.
     Posix(ProcessId, i32),
+    /// The next completion of an AIO request.
+    Aio(ProcessId),
 }
 
 /// A node: one program and its process tree. The entry persists across restarts.
@@ -362,6 +366,12 @@ pub(crate) struct Node {
     pub(crate) shm_parent: Option<PathBuf>,
     /// See `Sandbox::tmp_entries`.
     pub(crate) tmp_entries: Option<Vec<PathBuf>>,
+    /// The `/tmp` of the latest start, if the sandbox mounts one. This handle keeps it alive.
+    pub(crate) tmp: Option<cap_std::fs::Dir>,
+    /// The time at which the node's machine last lost power.
+    pub(crate) power_lost_ns: Option<TimeNs>,
+    /// The threads that `F_SETOWN` has named.
+    pub(crate) sigio_owners: BTreeSet<ThreadId>,
     /// The System V objects since the last start, indexed by the IDs that the node sees.
     pub(crate) ipc_objects: Vec<IpcObject>,
     /// Whether the node has opened `/dev/urandom` or `/dev/random`.

@@ -297,7 +297,10 @@ impl Footprint for Tasks {
 impl Footprint for Process {
     fn footprint_bytes(&self) -> usize {
         let entries = self.timer_fds.len() + self.posix_timers.len() + self.sites.seen.len();
-        size_of::<Self>() + ENTRY_BYTES * entries + total_bytes(self.listings.values().flatten())
+        size_of::<Self>()
+            + ENTRY_BYTES * entries
+            + self.aio.footprint_bytes()
+            + total_bytes(self.listings.values().flatten())
     }
 }
 

@@ -1,7 +1,7 @@
 //! The global virtual clock, per-process local time, and timer expiration.
 
 use super::state::{ProcessId, ThreadId, TimerKey};
-use super::syscalls::{fd_probe, injected_io};
+use super::syscalls::{complete_requests, fd_probe, injected_io};
 use super::{World, go_runtime};
 use crate::command::TimeNs;
 use crate::image::page::{self, PageState, WAKE_SLOT_OPEN};
@@ -43,6 +43,7 @@ impl World {
                 TimerKey::TimerFd(process, fd) => {
                     self.on_timer_fd_expired(process, fd, expirations);
                 }
+                TimerKey::Aio(process) => complete_requests(self, process),
                 TimerKey::Alarm(process) => self.signal_process(process, libc::SIGALRM),
                 TimerKey::Posix(process, timer) => {
                     self.on_posix_timer_expired(process, timer, expirations);

@@ -114,7 +114,7 @@ impl World {
         self.nodes.flush_backlogs();
         self.flush_sockets();
 
-        let mut woke_any = false;
+        let mut woke_any = self.wake_sigio_owners();
         for id in self.find_wakeup_candidates() {
             let progress = match self.tasks.wait_reason(id) {
                 Some(WaitReason::Io | WaitReason::Retry) => blocked::recheck(self, id),

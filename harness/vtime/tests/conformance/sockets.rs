@@ -26,6 +26,7 @@ pub(crate) fn confine(world: &mut World, directory: &Path, layers: Layers) -> Sa
         has_plain_files: false,
         is_unprivileged: true,
         max_memory_bytes: u64::MAX,
+        max_file_bytes: 0,
     };
     Sandbox::new(&policy, layers).expect("a sandbox")
 }

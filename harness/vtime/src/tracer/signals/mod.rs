@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 
 use super::World;
 use super::state::{ProcessId, ResumeAction, ThreadId, WaitReason};
-use super::syscalls::blocked;
+use super::syscalls::{blocked, unsupported};
 use crate::arch;
 use crate::memory::TraceeMemory;
 use crate::model::signals::{BlockedCallKind, SignalEffect, signal_bit};
@@ -25,6 +25,20 @@ impl World {
             self.resume_thread(id);
             return;
         }
+        if signal == libc::SIGSYS {
+            let is_refusal = unsupported::complete_refusal(self, id).is_some();
+            if is_refusal {
+                self.resume_thread(id);
+                return;
+            }
+        }
+        if signal == libc::SIGXFSZ && !self.failures.is_file_size_limited {
+            let refusal =
+                "got EFBIG for a file that is longer than the sandbox allows (--disk-limit)";
+            self.diagnostics
+                .record_refusal(self.node_index(id), refusal);
+        }
+
         if signal == libc::SIGSEGV {
             let is_handled = self.try_emulate_instruction(id)
                 || self.debugger.start_next_call(&mut self.tasks, id).is_some();
@@ -243,6 +257,25 @@ impl World {
         for signal in ALL_SIGNALS.filter(|signal| signal_bit(*signal) & pending != 0) {
             self.on_thread_signaled(id, signal);
         }
+    }
+
+    /// Wakes the threads to which the kernel has sent `SIGIO`, and returns whether there were any.
+    pub(super) fn wake_sigio_owners(&mut self) -> bool {
+        let mut owners = Vec::new();
+        for &node in &self.nodes.may_wake {
+            owners.extend(&self.nodes[node].sigio_owners);
+        }
+
+        let mut woke_any = false;
+        for id in owners {
+            if self.tasks.wait_reason(id).is_some()
+                && trace::pending_signals(self.thread(id).tid) & signal_bit(libc::SIGIO) != 0
+            {
+                self.on_thread_signaled(id, libc::SIGIO);
+                woke_any |= self.tasks.wait_reason(id).is_none();
+            }
+        }
+        woke_any
     }
 
     /// Writes the remaining time of an interrupted sleep to the tracee's memory.

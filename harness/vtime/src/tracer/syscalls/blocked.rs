@@ -5,7 +5,7 @@ use libc::{POLLIN, POLLOUT, c_short};
 use super::dispatch::read_call;
 use super::fd_probe::FdProbe;
 use super::table::{self, Row, Wait};
-use super::{Syscall, fifos, multiplex, nonblocking, wait};
+use super::{Syscall, aio, fifos, multiplex, nonblocking, wait};
 use crate::tracer::World;
 use crate::tracer::state::{Thread, ThreadId, ThreadState, WaitReason};
 
@@ -36,6 +36,7 @@ pub(crate) fn recheck(world: &mut World, id: ThreadId) -> WaitProgress {
         Wait::Writable | Wait::Connected => return recheck_descriptor(world, &call, POLLOUT),
         Wait::Poll(poll) => multiplex::retry(world, &call, poll),
         Wait::Retry(retried) => nonblocking::retry(world, &call, retried),
+        Wait::Completions => aio::try_reap(world, &call),
         Wait::Fifo => fifos::try_open(world, &call),
     };
     result.map_or(WaitProgress::Pending, WaitProgress::Complete)
@@ -69,7 +70,7 @@ pub(crate) fn is_child_ready(world: &World, id: ThreadId) -> bool {
 }
 
 /// Writes the output of a call whose [`Wait`] has timed out, and returns its result.
-pub(crate) fn time_out(world: &World, id: ThreadId) -> i64 {
+pub(crate) fn time_out(world: &mut World, id: ThreadId) -> i64 {
     let thread = world.thread(id);
     let errno = match current_row(thread).wait {
         Some(Wait::Poll(poll)) => {
@@ -82,6 +83,7 @@ pub(crate) fn time_out(world: &World, id: ThreadId) -> i64 {
             return thread.bytes_written.cast_signed();
         }
         Some(Wait::Readable | Wait::Writable) => libc::EAGAIN,
+        Some(Wait::Completions) => return aio::reap(world, &read_call(world, id, true)),
         Some(Wait::Connected) => libc::EINPROGRESS,
         Some(Wait::Retry(retried)) => retried.timeout_errno(),
         Some(Wait::Fifo) | None => libc::ETIMEDOUT,

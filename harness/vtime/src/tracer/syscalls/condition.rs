@@ -22,6 +22,8 @@ pub(super) enum Condition {
     Exploring,
     /// The argument has this value.
     Equals(usize, i32),
+    /// The argument has one of these values, of which there is at least one.
+    OneOf(usize, &'static [i32]),
     /// The argument is at least this large.
     AtLeast(usize, u32),
     /// The argument has this flag.
@@ -53,6 +55,7 @@ impl Condition {
             Self::WithDisks => features.has_disks,
             Self::Exploring => features.explores,
             Self::Equals(index, value) => args?[index] as i32 == value,
+            Self::OneOf(index, values) => values.contains(&(args?[index] as i32)),
             Self::AtLeast(index, min) => args?[index] as u32 >= min,
             Self::HasFlag(index, flag) => args?[index] as i32 & flag != 0,
             Self::IsNull(index) => args?[index] == 0,

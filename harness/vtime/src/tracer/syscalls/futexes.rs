@@ -1,5 +1,6 @@
 //! Emulates futex waits and wake-ups, as specified by futex(2).
 
+use super::unsupported::record_refusal;
 use super::{Syscall, SyscallAction, fail_with};
 use crate::model::futex::{FutexKey, WakeOp};
 use crate::sys::procfs;
@@ -29,10 +30,8 @@ pub(super) fn futex(world: &mut World, call: &Syscall) -> SyscallAction {
         }
         libc::FUTEX_WAKE_OP => wake_op(world, call),
         command => {
-            let node = world.node_index(call.thread);
-            let reason =
-                format!("used futex operation {command}, which virtual time does not support");
-            world.diagnostics.record_nondeterminism(Some(node), reason);
+            let feature = format!("futex operation {command}");
+            record_refusal(world, call.thread, &feature, libc::ENOSYS);
             fail_with(libc::ENOSYS)
         }
     }

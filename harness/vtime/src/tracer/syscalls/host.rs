@@ -2,6 +2,8 @@
 
 use std::mem::offset_of;
 
+use nix::unistd::{SysconfVar, sysconf};
+
 use super::{Syscall, SyscallAction, fail_with, succeed_if};
 use crate::model::paths::contents::{FREE_BYTES, KERNEL_RELEASE, MEMORY_BYTES};
 use crate::tracer::World;
@@ -107,4 +109,61 @@ pub(super) fn uname(world: &mut World, call: &Syscall) -> SyscallAction {
     let utsname = fields.map(|field| format!("{field:\0<65.64}")).concat();
     let address = call.args[0];
     succeed_if(call.memory.write(address, utsname.as_bytes()))
+}
+
+/// Handles `mincore`. Every mapped page is reported as resident.
+pub(super) fn mincore(world: &mut World, call: &Syscall) -> SyscallAction {
+    const MAX_PAGES: u64 = 1 << 24;
+
+    let [_, length, vector, ..] = call.args;
+    let page_bytes = sysconf(SysconfVar::PAGE_SIZE)
+        .ok()
+        .flatten()
+        .unwrap_or(4096);
+    let pages = length.div_ceil(page_bytes.cast_unsigned());
+    if pages > MAX_PAGES {
+        return fail_with(libc::ENOMEM);
+    }
+    match world.inject(call.thread, call.number, call.args) {
+        Some(error @ ..0) => SyscallAction::Return(error),
+        _ => succeed_if(call.memory.write(vector, &vec![1; pages as usize])),
+    }
+}
+
+/// Emulates `capget`. No process has capabilities.
+pub(super) fn capget(_world: &mut World, call: &Syscall) -> SyscallAction {
+    const VERSIONS: [u32; 3] = [0x1998_0330, 0x2007_1026, 0x2008_0522];
+    const SETS_BYTES: usize = 12;
+
+    let [header, data, ..] = call.args;
+    match call.memory.read_u32(header) {
+        Some(version) if data != 0 && VERSIONS.contains(&version) => {
+            let count = if version == VERSIONS[0] { 1 } else { 2 };
+            succeed_if(call.memory.write(data, &vec![0; count * SETS_BYTES]))
+        }
+        // The kernel only reports its own version.
+        _ => SyscallAction::PassThrough,
+    }
+}
+
+/// Emulates `adjtimex` and `clock_adjtime`. The clock is synchronized, and cannot be adjusted.
+pub(super) fn adjtimex(world: &mut World, call: &Syscall) -> SyscallAction {
+    let address = if call.number == libc::SYS_adjtimex {
+        call.args[0]
+    } else {
+        call.args[1]
+    };
+    match call.memory.read_u32(address) {
+        Some(0 | libc::ADJ_OFFSET_SS_READ) => {}
+        Some(_) => return fail_with(libc::EPERM),
+        None => return fail_with(libc::EFAULT),
+    }
+
+    world.read_clock(call.thread, libc::CLOCK_REALTIME);
+    let now_ns = world.clock_reading_ns(call.thread, libc::CLOCK_REALTIME);
+    call.memory.write(address, &[0; size_of::<libc::timex>()]);
+    succeed_if(
+        call.memory
+            .write_timeval(address + offset_of!(libc::timex, time) as u64, now_ns),
+    )
 }

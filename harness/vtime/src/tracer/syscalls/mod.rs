@@ -6,8 +6,10 @@
 //! Each call is handled on entry, while the tracee is stopped. The handler emulates the call,
 //! passes it to the kernel, or blocks the thread. The kernel never decides which thread wakes.
 
+mod aio;
 pub(crate) mod blocked;
 mod clocks;
+mod commands;
 mod condition;
 mod directories;
 mod disk;
@@ -36,6 +38,7 @@ mod signals;
 mod sleeps;
 mod table;
 mod timers;
+pub(crate) mod unsupported;
 mod users;
 mod wait;
 mod writes;
@@ -51,6 +54,7 @@ use crate::sys::trace::Tid;
 use crate::tracer::World;
 use crate::tracer::fields::read_u64;
 use crate::tracer::state::{Fixups, Thread, ThreadId, WaitReason};
+pub(crate) use aio::complete_requests;
 pub(crate) use condition::Features;
 pub(crate) use dispatch::{dispatch, rewrite_metadata};
 use paths::PathArg;
@@ -154,6 +158,7 @@ impl MaskArg {
 }
 
 /// A system call that a tracee is entering.
+#[derive(Clone)]
 pub(crate) struct Syscall {
     pub(crate) thread: ThreadId,
     pub(crate) number: i64,

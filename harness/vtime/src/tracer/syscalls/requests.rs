@@ -2,34 +2,14 @@
 
 use std::mem::offset_of;
 
-use super::nonblocking::{self, RetriedCall};
 use super::{Syscall, SyscallAction, pids};
 use crate::tracer::World;
-
-/// The `fcntl` command that chooses the signal for I/O events.
-pub(super) const F_SETSIG: i32 = 10;
 
 /// Handles `clone`, which chooses the signal for the child's exit.
 pub(super) fn clone(world: &mut World, call: &Syscall) -> SyscallAction {
     let flags = call.int_arg(0);
     world.failures.on_signal_requested(flags & libc::CSIGNAL);
     SyscallAction::Fork
-}
-
-/// Handles `prctl` with `PR_SET_PDEATHSIG`.
-pub(super) fn set_death_signal(world: &mut World, call: &Syscall) -> SyscallAction {
-    let signal = call.int_arg(1);
-    world.failures.on_signal_requested(signal);
-    SyscallAction::PassThrough
-}
-
-/// Handles an `fcntl` call that chooses a signal or waits for a lock.
-pub(super) fn fcntl(world: &mut World, call: &Syscall) -> SyscallAction {
-    let [_, command, argument, ..] = call.int_args();
-    if command == F_SETSIG {
-        world.failures.on_signal_requested(argument);
-    }
-    nonblocking::handle(world, call, RetriedCall::Fcntl)
 }
 
 /// Handles `mq_notify`, which chooses the signal for the next message.

@@ -7,7 +7,7 @@ mod tests;
 use libc::sock_filter;
 
 use super::condition::{Condition, Features};
-use super::table::{self, ROWS, Row};
+use super::table::{self, MAX_SYSCALLS, ROWS, Row};
 use crate::arch::AUDIT_ARCH;
 use crate::arch::page::UNTRAPPED_SYSCALLS;
 use crate::image::page::UNTRAPPED_SYSCALL_IP;
@@ -32,6 +32,9 @@ const X32_SYSCALL_BIT: u32 = 0x4000_0000;
 
 const ALLOW: u32 = libc::SECCOMP_RET_ALLOW;
 const TRAP: u32 = libc::SECCOMP_RET_TRACE;
+/// Skips the call and raises `SIGSYS`. Unlike `TRAP`, this outranks the errors of the sandbox's and
+/// a container's filters, so the tracer learns of the call on every machine.
+const REFUSE: u32 = libc::SECCOMP_RET_TRAP;
 const KILL: u32 = libc::SECCOMP_RET_KILL_PROCESS;
 
 /// Returns the action that skips a system call and sets its errno, which is 0 for success.
@@ -62,13 +65,29 @@ pub(crate) fn build_program(features: Features) -> Vec<sock_filter> {
     // Legacy system calls that this architecture lacks have negative numbers.
     for row in ROWS.iter().filter(|row| row.number >= 0) {
         let body = compile_row(row, features);
-        if !body.is_empty() {
+        if body.len() > 1 {
             code.push(jump(BPF_JEQ, row.number as u32, 0, body.len()));
             code.extend(body);
         }
     }
+    code.extend(compile_ranges(features));
+    code
+}
 
-    code.push(stmt(BPF_RET, ALLOW));
+/// Returns the instructions for the calls whose action does not depend on their arguments.
+/// Consecutive numbers with the same action share a comparison.
+fn compile_ranges(features: Features) -> Vec<sock_filter> {
+    let mut code = Vec::new();
+    let mut action = TRAP;
+    for number in 0..=MAX_SYSCALLS as u32 {
+        if let [only] = compile_row(table::row(number.into()), features)[..]
+            && only.k != action
+        {
+            code.extend([jump(BPF_JGE, number, 1, 0), stmt(BPF_RET, action)]);
+            action = only.k;
+        }
+    }
+    code.push(stmt(BPF_RET, action));
     code
 }
 
@@ -91,15 +110,19 @@ fn allow_page_syscalls() -> Vec<sock_filter> {
     code
 }
 
-/// Returns the instructions that choose the action for a call, or none if it is always allowed.
+/// Returns the instructions that choose the action for a call.
 fn compile_row(row: &Row, features: Features) -> Vec<sock_filter> {
     let traps = row
         .trap_conditions(features)
         .map(|condition| (condition, TRAP));
-    let shortcuts = row
-        .shortcuts
-        .iter()
-        .map(|shortcut| (shortcut.condition, skip_with(shortcut.errno)));
+    let shortcuts = row.shortcuts.iter().map(|shortcut| {
+        let action = if shortcut.is_refusal {
+            REFUSE
+        } else {
+            skip_with(shortcut.errno)
+        };
+        (shortcut.condition, action)
+    });
 
     let mut code = Vec::new();
     for (condition, action) in traps.into_iter().chain(shortcuts) {
@@ -116,9 +139,7 @@ fn compile_row(row: &Row, features: Features) -> Vec<sock_filter> {
         }
     }
 
-    if !code.is_empty() {
-        code.push(stmt(BPF_RET, ALLOW));
-    }
+    code.push(stmt(BPF_RET, ALLOW));
     code
 }
 
@@ -148,6 +169,14 @@ fn compile_condition(
             vec![stmt(BPF_JA, distance as u32)]
         }
         Condition::Equals(index, value) => compare(index, BPF_JEQ, value as u32),
+        Condition::OneOf(index, values) => {
+            let mut code = vec![stmt(BPF_LOAD, arg_offset(index))];
+            for (&value, remaining) in values.iter().zip((0..values.len()).rev()) {
+                let otherwise = if remaining == 0 { if_false } else { 0 };
+                code.push(jump(BPF_JEQ, value as u32, remaining + if_true, otherwise));
+            }
+            code
+        }
         Condition::AtLeast(index, min) => compare(index, BPF_JGE, min),
         Condition::HasFlag(index, flag) => compare(index, BPF_JSET, flag as u32),
         Condition::IsNull(index) => vec![

@@ -76,8 +76,8 @@ fn filter_and_tracer_agree_on_every_condition() {
     let samples = sample_args();
     for features in all_features() {
         let code = build_program(features);
-        for row in ROWS.iter().filter(|row| row.number >= 0) {
-            let number = row.number;
+        for number in 0..=MAX_SYSCALLS as i64 {
+            let row = table::row(number);
             let conditions = row.trap_conditions(features);
 
             let mut is_always_trapped = true;
@@ -104,6 +104,7 @@ fn returns_expected_action_per_syscall() {
         evaluate(AUDIT_ARCH, libc::SYS_clone3, none),
         skip_with(libc::ENOSYS)
     );
+    assert_eq!(evaluate(AUDIT_ARCH, libc::SYS_io_uring_setup, none), REFUSE);
     assert_eq!(evaluate(AUDIT_ARCH, libc::SYS_fsync, none), skip_with(0));
 }
 

@@ -2,9 +2,6 @@
 
 use super::row::Shortcut;
 use crate::tracer::syscalls::condition::Condition::{self, *};
-use crate::tracer::syscalls::requests::F_SETSIG;
-
-const PR_SET_SYSCALL_USER_DISPATCH: i32 = 59;
 
 /// A write that may block on a pipe. Smaller writes rarely fill a pipe, and buffered I/O libraries
 /// flush at this size.
@@ -32,12 +29,6 @@ pub(super) const CAN_CHANGE_FILE: Condition = All(&[
 /// An `rt_sigaction` that does not just query an action. Runtimes query all 64 when they start.
 pub(super) const SETS_ACTION: Condition = Not(&IsNull(1));
 
-/// An `ioctl` request that would describe the interfaces of the real machine.
-pub(super) const IS_INTERFACE_REQUEST: Condition = All(&[
-    AtLeast(1, libc::SIOCGIFNAME as u32),
-    Not(&AtLeast(1, libc::SIOCSIFTXQLEN as u32)),
-]);
-
 /// A `close_range` that gives the thread its own descriptor table.
 pub(super) const UNSHARES: Condition = Any(&[
     Equals(2, libc::CLOSE_RANGE_UNSHARE as i32),
@@ -52,26 +43,3 @@ pub(super) const IS_NODELAY: Condition =
     All(&[Equals(1, libc::IPPROTO_TCP), Equals(2, libc::TCP_NODELAY)]);
 
 pub(super) const SETSOCKOPT_SHORTCUTS: &[Shortcut] = &[Shortcut::succeed(IS_NODELAY)];
-
-/// An `fcntl` that waits for a lock or chooses a signal.
-pub(super) const LOCKS_OR_SETS_SIGNAL: Condition = Any(&[
-    Equals(1, libc::F_SETLKW),
-    Equals(1, libc::F_OFD_SETLKW),
-    Equals(1, F_SETSIG),
-]);
-
-pub(super) const FCNTL_SHORTCUTS: &[Shortcut] = &[
-    // A lease would block the tracer when it opens the file.
-    Shortcut::fail(Equals(1, libc::F_SETLEASE), libc::EINVAL),
-];
-
-/// A `prctl` that chooses the signal for the death of the parent.
-pub(super) const SETS_DEATH_SIGNAL: Condition = Equals(0, libc::PR_SET_PDEATHSIG);
-
-pub(super) const PRCTL_SHORTCUTS: &[Shortcut] = &[
-    // These two intercept system calls before the tracer sees them.
-    Shortcut::fail(Equals(0, libc::PR_SET_SECCOMP), libc::EINVAL),
-    Shortcut::fail(Equals(0, PR_SET_SYSCALL_USER_DISPATCH), libc::EINVAL),
-    // An unprivileged tracer cannot inspect a process that is not dumpable.
-    Shortcut::succeed(Equals(0, libc::PR_SET_DUMPABLE)),
-];

@@ -56,13 +56,17 @@ pub(in crate::tracer::syscalls) enum Wait {
     Retry(RetriedCall),
     /// The other end of a FIFO is opened.
     Fifo,
+    /// Enough AIO requests have completed.
+    Completions,
 }
 
-/// A result that the filter returns by itself. Neither the kernel nor the tracer sees the call.
+/// A result for a call that the kernel never executes.
 pub(in crate::tracer::syscalls) struct Shortcut {
     pub(crate) condition: Condition,
     /// The error, or 0 for success.
     pub(crate) errno: i32,
+    /// Whether the run reports the call as unsupported.
+    pub(crate) is_refusal: bool,
 }
 
 impl Shortcut {
@@ -70,8 +74,22 @@ impl Shortcut {
         Self::fail(condition, 0)
     }
 
+    /// Fails as an ordinary machine may.
     pub(super) const fn fail(condition: Condition, errno: i32) -> Self {
-        Self { condition, errno }
+        Self {
+            condition,
+            errno,
+            is_refusal: false,
+        }
+    }
+
+    /// Fails although an ordinary machine would not.
+    pub(super) const fn refuse(condition: Condition, errno: i32) -> Self {
+        Self {
+            condition,
+            errno,
+            is_refusal: true,
+        }
     }
 }
 
@@ -102,15 +120,10 @@ impl Row {
         Self::trap(number, |_, _| SyscallAction::PassThrough)
     }
 
-    /// Leaves a call to the kernel. Only [`Self::on_disk`] and [`Self::switch_point`] trap it.
+    /// Leaves a deterministic call to the kernel. Only [`Self::on_disk`] and
+    /// [`Self::switch_point`] trap it.
     pub(super) const fn allow(number: i64) -> Self {
         Self::pass(number).only_if(Condition::Never)
-    }
-
-    /// Makes a call fail with `ENOSYS`.
-    pub(super) const fn refuse(number: i64) -> Self {
-        const REFUSAL: &[Shortcut] = &[Shortcut::fail(Condition::Always, libc::ENOSYS)];
-        Self::allow(number).otherwise(REFUSAL)
     }
 
     /// Makes a call return 0 without executing it, whether or not it is trapped.

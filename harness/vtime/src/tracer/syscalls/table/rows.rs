@@ -1,7 +1,8 @@
-//! The rows of the table of system calls. A call without a row runs in the kernel at full speed.
+//! The system calls that need a handler. `classes` has all others.
 
 use syscalls::Sysno;
 
+use super::commands::*;
 use super::conditions::*;
 use super::row::{Row, Wait};
 use crate::arch::legacy;
@@ -13,16 +14,17 @@ use crate::tracer::syscalls::metadata::StatCall;
 use crate::tracer::syscalls::net::SocketCall;
 use crate::tracer::syscalls::nonblocking::RetriedCall;
 use crate::tracer::syscalls::{
-    MaskArg, SyscallAction, Transfer, clocks, directories, files, futexes, host, ipc, metadata,
-    net, paths, pids, poll_calls, process_groups, reads, requests, signals, sleeps, timers, users,
-    wait,
+    MaskArg, SyscallAction, Transfer, aio, clocks, commands, directories, fail_with, files,
+    futexes, host, ipc, metadata, net, paths, pids, poll_calls, process_groups, reads, requests,
+    signals, sleeps, timers, users, wait,
 };
 
 /// The `libc` crate lacks this number on AArch64.
 const SYS_SETRLIMIT: i64 = Sysno::setrlimit as i64;
+const SYS_IO_PGETEVENTS: i64 = Sysno::io_pgetevents as i64;
 const SYS_FCHMODAT2: i64 = 452;
 
-/// All rows. The filter tests them in this order, so the most frequent families come first.
+/// The filter tests conditions in this order, so the most frequent families come first.
 pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
     // Futexes and sleeps.
     Row::trap(libc::SYS_futex, futexes::futex),
@@ -113,8 +115,8 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
     Row::trap(libc::SYS_exit_group, |_, _| SyscallAction::ExitProcess),
     Row::trap(libc::SYS_wait4, wait::handle),
     Row::trap(libc::SYS_waitid, wait::handle),
-    Row::trap(libc::SYS_prctl, requests::set_death_signal)
-        .only_if(SETS_DEATH_SIGNAL)
+    Row::trap(libc::SYS_prctl, commands::prctl)
+        .only_if(PRCTL_NEEDS_HANDLER)
         .otherwise(PRCTL_SHORTCUTS),
     Row::trap(SYS_SETRLIMIT, requests::setrlimit),
     Row::trap(libc::SYS_prlimit64, requests::prlimit),
@@ -131,6 +133,9 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
     Row::trap(libc::SYS_sched_getattr, pids::translate_first_arg),
     Row::trap(libc::SYS_sched_setattr, pids::translate_first_arg),
     Row::trap(libc::SYS_sched_rr_get_interval, pids::translate_first_arg),
+    Row::trap(libc::SYS_get_robust_list, pids::translate_first_arg),
+    Row::trap(libc::SYS_ioprio_get, pids::translate_second_arg),
+    Row::trap(libc::SYS_ioprio_set, pids::translate_second_arg),
     Row::trap(libc::SYS_getpriority, pids::translate_second_arg),
     Row::trap(libc::SYS_setpriority, pids::translate_second_arg),
     Row::trap(legacy::SYS_getpgrp, process_groups::getpgrp),
@@ -163,6 +168,10 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
     Row::trap(libc::SYS_sched_getaffinity, host::sched_getaffinity),
     Row::trap(libc::SYS_sched_setaffinity, host::sched_setaffinity),
     Row::trap(libc::SYS_uname, host::uname),
+    Row::trap(libc::SYS_mincore, host::mincore),
+    Row::trap(libc::SYS_capget, host::capget),
+    Row::trap(libc::SYS_adjtimex, host::adjtimex),
+    Row::trap(libc::SYS_clock_adjtime, host::adjtimex),
     // Sockets.
     Row::trap(libc::SYS_socket, net::socket),
     Row::socket(libc::SYS_bind, SocketCall::Bind).translate(paths::translate_address),
@@ -182,7 +191,9 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
     Row::socket(libc::SYS_setsockopt, SocketCall::SetOption)
         .only_if(Not(&IS_NODELAY))
         .otherwise(SETSOCKOPT_SHORTCUTS),
-    Row::trap(libc::SYS_ioctl, net::ioctl).only_if(IS_INTERFACE_REQUEST),
+    Row::trap(libc::SYS_ioctl, commands::ioctl)
+        .only_if(IOCTL_NEEDS_HANDLER)
+        .otherwise(IOCTL_SHORTCUTS),
     // Opening and finding files.
     Row::trap(legacy::SYS_open, files::open)
         .paths(&[Cwd(0)])
@@ -318,8 +329,8 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
         .on_disk(Sync(SyncCall::Range)),
     // File locks and POSIX message queues.
     Row::retry(libc::SYS_flock, RetriedCall::Flock).restartable(),
-    Row::trap(libc::SYS_fcntl, requests::fcntl)
-        .only_if(LOCKS_OR_SETS_SIGNAL)
+    Row::trap(libc::SYS_fcntl, commands::fcntl)
+        .only_if(FCNTL_NEEDS_HANDLER)
         .otherwise(FCNTL_SHORTCUTS)
         .waits(Wait::Retry(RetriedCall::Fcntl))
         .restartable(),
@@ -348,20 +359,14 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
     Row::allow(libc::SYS_socketpair).switch_point(),
     Row::allow(libc::SYS_dup).switch_point(),
     Row::allow(libc::SYS_dup3).switch_point(),
-    // Refused calls. Programs have a fallback for each of them.
-    Row::refuse(libc::SYS_futex_waitv),
-    Row::refuse(libc::SYS_perf_event_open),
-    Row::refuse(libc::SYS_userfaultfd),
-    // Takes its arguments in memory, where they can change. Programs fall back to `clone`, which
-    // takes them in registers.
-    Row::refuse(libc::SYS_clone3),
-    // io_uring runs work on kernel threads that the tracer cannot schedule.
-    Row::refuse(libc::SYS_io_uring_setup),
-    Row::refuse(libc::SYS_io_uring_enter),
-    Row::refuse(libc::SYS_io_uring_register),
-    // Exposes the real CPU number in user memory.
-    Row::refuse(libc::SYS_rseq),
-    // A program's own filter would outrank the tracer's, and could forge the results of injected
-    // calls.
-    Row::refuse(libc::SYS_seccomp),
+    // Linux AIO.
+    Row::trap(libc::SYS_io_setup, aio::io_setup),
+    Row::trap(libc::SYS_io_destroy, aio::io_destroy),
+    Row::trap(libc::SYS_io_submit, aio::io_submit),
+    Row::trap(libc::SYS_io_getevents, aio::io_getevents).waits(Wait::Completions),
+    Row::trap(SYS_IO_PGETEVENTS, aio::io_getevents)
+        .waits(Wait::Completions)
+        .signal_mask(MaskArg::Indirect(5)),
+    // Linux cannot cancel a request for a regular file.
+    Row::trap(libc::SYS_io_cancel, |_, _| fail_with(libc::EINVAL)),
 ];

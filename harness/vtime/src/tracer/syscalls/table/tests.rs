@@ -22,9 +22,20 @@ fn finds_every_row_by_its_number() {
 }
 
 #[test]
-fn unlisted_calls_are_left_to_the_kernel() {
-    for number in [libc::SYS_brk, -1, -2, MAX_SYSCALLS as i64, i64::MAX] {
-        assert!(matches!(row(number).condition, Condition::Never));
+fn every_call_is_classified() {
+    // The list for AArch64 includes calls that only 32-bit systems have.
+    let missing: Vec<Sysno> = Sysno::iter()
+        .filter(|call| !call.name().ends_with("time64"))
+        .filter(|call| row(call.id().into()).number < 0)
+        .collect();
+
+    assert_eq!(missing, []);
+}
+
+#[test]
+fn unlisted_calls_are_trapped() {
+    for number in [400, MAX_SYSCALLS as i64, i64::MAX] {
+        assert!(matches!(row(number).condition, Condition::Always));
     }
 }
 
