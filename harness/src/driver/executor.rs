@@ -50,6 +50,11 @@ pub(super) trait NodeBackend {
         Vec::new()
     }
 
+    /// Empties the page cache of a killed node, and returns the changes that failed syncs have lost.
+    fn remount(&mut self, _node: usize) -> Vec<LostChange> {
+        Vec::new()
+    }
+
     /// Makes all changes to the nodes' files durable. By default, there are none to lose.
     fn sync_disks(&mut self) {}
     /// Starts or ends a disk fault. By default it has no effect, which the `coverage` check
@@ -260,6 +265,9 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
                 Output::LosePower(node) => {
                     let changes = self.backend.lose_power(node, self.now_ns);
                     losses.push(Input::ChangesLost(node, changes));
+                }
+                Output::Remount(node) => {
+                    losses.push(Input::ChangesLost(node, self.backend.remount(node)))
                 }
                 Output::SyncDisks => self.backend.sync_disks(),
                 Output::SetDiskFault(node, id, fault) => {

@@ -31,7 +31,11 @@ impl Engine<'_> {
                         .on_faults_changed(&self.cx, &mut self.router);
                     self.handle_connection_events();
                 }
+                NemesisAction::Silence(FaultId(fault), hosts) => {
+                    self.router.unpowered_hosts.insert(fault, hosts);
+                }
                 NemesisAction::Healed(FaultId(fault)) => {
+                    self.router.unpowered_hosts.remove(&fault);
                     self.router.links.remove_fault(fault);
                     self.router.connection_faults.remove(&fault);
                     self.adapters.on_healed(self.cx.now_ns);

@@ -166,6 +166,8 @@ pub enum Output {
     Terminate(usize),
     /// Undo unsynced changes to the files of a killed node, and answer with [`Input::ChangesLost`].
     LosePower(usize),
+    /// Write a killed node's changes to its disk, empty the page cache, and answer likewise.
+    Remount(usize),
     /// Make all changes to the nodes' files durable.
     SyncDisks,
     /// Start the disk fault with this index in the plan, or end it.

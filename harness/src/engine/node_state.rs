@@ -27,6 +27,8 @@ pub(super) struct Node {
     pub(super) role: Role,
     pub(super) state: NodeState,
     pub(super) paused: bool,
+    /// Whether a disk error has hit the data on its host, and no restart has checked that yet.
+    pub(super) needs_recovery_check: bool,
     /// Whether the process has been asked to exit at the end of the run.
     pub(super) has_received_sigterm: bool,
 
@@ -95,6 +97,7 @@ impl Node {
             role: cx.plan.layout.processes[index].role,
             state: NodeState::Queued,
             paused: false,
+            needs_recovery_check: false,
             has_received_sigterm: false,
 
             incarnation: 0,

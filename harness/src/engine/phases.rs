@@ -179,7 +179,8 @@ impl Engine<'_> {
             Phase::Main { end_ns } => self.advance_main_phase(end_ns),
             Phase::Recovery if self.is_stalled() => None,
             Phase::Recovery if self.all_clients_idle() && self.is_startup_complete() => {
-                Some(self.start_recovery_period(0))
+                let is_restarting = self.start_recovery_check();
+                (!is_restarting).then(|| self.start_recovery_period(0))
             }
             Phase::Final(pass) => self.advance_final_pass(pass),
             Phase::Wait { next, at_ns } if self.cx.now_ns >= at_ns => Some(Phase::Final(next)),

@@ -2,7 +2,7 @@
 
 use workloads::Scenario;
 use workloads::fault::{Fault, VirtualTimeNeed};
-use workloads::options::{MAX_DURATION_MS, MAX_DURATION_S};
+use workloads::options::{MAX_DURATION_MS, MAX_DURATION_S, StartDate};
 use workloads::scenario::Layout;
 
 use super::{Plan, PlanError, PlannedFault, Trigger, validate_options};
@@ -71,6 +71,12 @@ impl Plan {
         if self.layout.has_shutdown() {
             return Some(VirtualTimeNeed {
                 feature: "`sigterm_after_s`",
+                remedy: "Remove it",
+            });
+        }
+        if let Some(StartDate::At(_)) = self.options.date {
+            return Some(VirtualTimeNeed {
+                feature: "A fixed `date`",
                 remedy: "Remove it",
             });
         }

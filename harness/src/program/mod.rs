@@ -36,6 +36,9 @@ pub struct Program {
     pub args: Vec<String>,
     /// Environment variables to set in addition to those that every program gets.
     pub env: Vec<(String, String)>,
+    /// Directories to append to `PATH`.
+    #[serde(default)]
+    pub search_dirs: Vec<PathBuf>,
     /// The working directory. By default each node gets its own. If set, a relative `bin` is
     /// resolved against it and the arguments are left unchanged.
     pub dir: Option<PathBuf>,

@@ -5,10 +5,12 @@ use std::collections::BTreeMap;
 use checker::formatting::format_truncated_list;
 use checker::report::{CheckCategory, CheckResult};
 use clap::ValueEnum;
+use jiff::Timestamp;
 use results::document::{DeterminismLevel, TimeMode};
 use serde::{Deserialize, Serialize};
 use vtime::{Impact, Settings, World};
 use workloads::Scenario;
+use workloads::options::StartDate;
 
 use super::RunError;
 use crate::plan::Plan;
@@ -63,6 +65,8 @@ pub(super) struct Reproducibility {
     pub(super) warnings: Vec<String>,
     /// The limits of the simulation that may have hidden a failure.
     blind_spots: Vec<String>,
+    /// The features of Linux that programs were denied.
+    pub(super) refusals: Vec<String>,
     pub(super) virtual_s: Option<f64>,
 }
 
@@ -82,6 +86,10 @@ pub(super) fn select_clock(
         switches: plan.switches.clone(),
         stall_budget_ns: Some(plan.stall_budget_ns()),
         stagger_nodes: true,
+        start_date_ns: match plan.options.date {
+            Some(StartDate::At(time)) => time.as_nanosecond() as u64,
+            Some(StartDate::Today) | None => vtime::DEFAULT_DATE_NS,
+        },
         disks: plan.simulates_disks().then_some(plan.options.file_system),
         ..Settings::default()
     };
@@ -91,6 +99,13 @@ pub(super) fn select_clock(
         Err(error) if clock == ClockMode::Virtual => Err(RunError::Clock(error)),
         Err(error) => select_real_time(error.to_string(), plan, scenario),
     }
+}
+
+/// Returns the next full minute, at which everything that exists now is in the past.
+#[expect(clippy::disallowed_methods, reason = "the plan records the date")]
+pub(super) fn today() -> StartDate {
+    let minutes = Timestamp::now().as_second() / 60 + 1;
+    StartDate::At(Timestamp::from_second(minutes * 60).expect("the clock is in range"))
 }
 
 fn select_real_time(
@@ -116,6 +131,7 @@ impl Reproducibility {
             level_reasons: vec![reason],
             warnings,
             blind_spots: Vec::new(),
+            refusals: Vec::new(),
             virtual_s: None,
         }
     }
@@ -131,7 +147,8 @@ impl Reproducibility {
                 vtime::Determinism::Real => DeterminismLevel::Real,
             },
             level_reasons: describe(Impact::Nondeterminism),
-            warnings: describe(Impact::Difference),
+            warnings: [Impact::Refusal, Impact::Difference].map(describe).concat(),
+            refusals: describe(Impact::Refusal),
             blind_spots: describe(Impact::BlindSpot),
             virtual_s: Some(world.now_ns() as f64 / 1e9),
         }
@@ -155,8 +172,8 @@ impl Reproducibility {
         };
 
         let summary = format!(
-            "Not tested on {blind_spot}{more}. A missing sync would go unnoticed. Configure the \
-             program to avoid this, or use the fault kill instead of power."
+            "Not tested on {blind_spot}{more}. A bug could go unnoticed. Configure the program \
+             to avoid this, or use another fault."
         );
         let check = CheckResult::unknown(SIMULATION_CHECK_NAME, summary);
         Some(check.with_category(CheckCategory::Setup))

@@ -14,6 +14,7 @@ use workloads::event::ExitStatus;
 
 use super::clock::Reproducibility;
 use super::command::{replay_command, test_command};
+use super::{caveats, setup};
 use crate::diagnose::StopReason;
 use crate::driver;
 use crate::engine::EngineOutcome;
@@ -41,9 +42,15 @@ pub(super) fn write_verdict(
     scenario: &Scenario,
     directory: &RunDir,
     program: &Program,
-    run: FinishedRun,
+    mut run: FinishedRun,
 ) -> VerdictDocument {
     let mut report = run.outcome.report;
+    caveats::apply(
+        &mut report.checks,
+        plan,
+        &run.nodes,
+        &mut run.reproducibility,
+    );
     if let Some(check) = run.reproducibility.simulation_check() {
         report.checks.push(check);
     }
@@ -96,9 +103,22 @@ pub(super) fn write_verdict(
         ..base
     };
 
+    add_evidence(&mut document, run.stacks, &run.switches);
+    setup::describe(&mut document, plan, scenario);
+
+    save_verdict(&mut document, directory);
+    document
+}
+
+/// Adds what the tracer has observed to a run that did not pass.
+fn add_evidence(
+    document: &mut VerdictDocument,
+    stacks: Option<NodeStacks>,
+    switches: &[ThreadSwitch],
+) {
     if document.verdict != Verdict::Valid {
-        document.evidence.stacks = run.stacks;
-        document.evidence.switches = select_switches(&document, &run.switches);
+        document.evidence.stacks = stacks;
+        document.evidence.switches = select_switches(document, switches);
     }
     if document.time_mode == TimeMode::Real
         && driver::virtual_time::find_hang(&document.checks).is_some()
@@ -107,9 +127,6 @@ pub(super) fn write_verdict(
             .warnings
             .push("only a run in virtual time shows the stacks of a node that hangs".to_owned());
     }
-
-    save_verdict(&mut document, directory);
-    document
 }
 
 /// Returns the switches that are nearest to the first anomaly.

@@ -19,6 +19,7 @@
 pub(crate) mod auth_tag;
 mod builds;
 mod calibrate;
+mod caveats;
 mod clock;
 mod cluster;
 mod command;
@@ -35,6 +36,7 @@ mod recheck;
 pub mod recorded_run;
 pub mod report;
 mod reuse;
+mod setup;
 pub mod transcript;
 mod verify;
 
@@ -46,6 +48,7 @@ use checker::Verdict;
 use results::VerdictDocument;
 use results::run_dir::{EventWriter, NODES_DIR, RunDirError};
 use workloads::checks::RunReport;
+use workloads::options::StartDate;
 use workloads::options::UnknownNameError;
 use workloads::random::Seed;
 use workloads::{Event, LoadError, RunOptions, resolve_scenario, resolve_workload};
@@ -100,6 +103,9 @@ impl RunRequest {
             .map_err(RunError::UnknownCheck)?;
         let bin = program_argv(self.program.as_given());
         let mut plan = Plan::generate(bin, self.seed, self.options.clone())?;
+        if plan.options.date == Some(StartDate::Today) && self.clock.is_virtual() {
+            plan.options.date = Some(clock::today());
+        }
         plan.dir.clone_from(&self.program.cluster_dir);
         Ok(plan)
     }

@@ -270,6 +270,13 @@ pub(crate) fn program_environment(program: &Program, home: &Path) -> EnvVars {
             vars.insert(name.to_owned(), value);
         }
     }
+    for dir in &program.search_dirs {
+        let path = vars
+            .entry("PATH".to_owned())
+            .or_insert_with(|| "/usr/bin:/bin".into());
+        path.push(":");
+        path.push(dir);
+    }
     for (name, value) in &program.env {
         vars.insert(name.clone(), value.into());
     }

@@ -115,7 +115,7 @@ struct Settings {
 static SETTINGS: OnceLock<Settings> = OnceLock::new();
 
 /// Returns the isolation layers that this machine supports, or `None` if the sandbox is disabled.
-fn active_layers() -> Option<Layers> {
+pub(crate) fn active_layers() -> Option<Layers> {
     if let Some(worker) = WorkerSettings::current() {
         return worker.layers;
     }

@@ -27,8 +27,10 @@ const OPTIONS: [(&str, &str, &str); 34] = [
     ("availability", "0.5", ""),
     ("concurrency", "3", ""),
     ("consistency_models", "\"linearizable\"", ""),
+    ("date", "\"2030-06-01\"", ""),
     ("duplicate", "0.5", ""),
     ("explore", "1", ""),
+    ("file_system", "\"strict\"", "nemesis=[\"power\"]"),
     ("init_timeout", "1", ""),
     ("key_count", "1", ""),
     ("latency", "30", ""),
@@ -64,6 +66,7 @@ const OPTIONS: [(&str, &str, &str); 34] = [
 fn bug_for(key: &str) -> &'static str {
     match key {
         "init_timeout" | "timeout" => "slow",
+        "file_system" => "new-files",
         "lenient" => "sloppy",
         "stop_on_violation" => "forbidden",
         "unsynced_boot" => "unsynced-config",

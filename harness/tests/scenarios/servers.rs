@@ -279,3 +279,34 @@ fn campaign_finds_the_bug_in_the_etcd_raft_example() {
     let blame = env.run_json(&format!("blame search/runs/{id}"));
     assert_eq!(blame["finding"], "turning-point", "{blame:#}");
 }
+
+#[test]
+#[ignore = "needs LevelDB, LMDB and SQLite: run `make nightly JOB=servers`"]
+fn embedded_database_pairs() {
+    assert_finds("leveldb-full-disk", "lost-element", "partial record");
+    assert_passes("leveldb-reopen");
+    assert_finds("lmdb-nometasync", "lost-element", "meta page");
+    assert_passes("lmdb-sync");
+    assert_finds("sqlite-synchronous-full", "lost-element", "Versions: ");
+    assert_passes("sqlite-synchronous-extra");
+}
+
+#[test]
+#[ignore = "needs nginx and dqlite: run `make nightly JOB=servers`"]
+fn nginx_and_dqlite_replay_identically() {
+    let Some(env) = TestEnv::with_exact_replay() else {
+        return;
+    };
+    env.assert_succeeds("cp -r $FIXTURES/machine/servers/. .");
+
+    for scenario in ["nginx.toml", "dqlite.toml"] {
+        for seed in 1..=5 {
+            let Some(verdict) = run(&env, scenario, &format!("--seed {seed} --verify")) else {
+                break;
+            };
+
+            assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
+            assert_eq!(verdict["level"], "exact", "{verdict:#}");
+        }
+    }
+}

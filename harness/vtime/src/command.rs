@@ -14,11 +14,16 @@ use crate::socket::SocketEvent;
 /// Virtual time in nanoseconds since the world started.
 pub type TimeNs = u64;
 
+/// 2024-01-01, in nanoseconds since the Unix epoch.
+pub const DEFAULT_DATE_NS: u64 = 1_704_067_200_000_000_000;
+
 /// Configuration of a `World`.
 #[derive(Debug, Clone)]
 pub struct Settings {
     /// Seed for all randomness that programs receive.
     pub seed: u64,
+    /// The wall clock at the start, in nanoseconds since the Unix epoch. It must be after 1999.
+    pub start_date_ns: u64,
     /// Thread scheduling policy.
     pub schedule: SchedulingPolicy,
     /// The only switches that exploration may make, as [`crate::Switch::stall_ns`] by
@@ -48,6 +53,7 @@ impl Default for Settings {
     fn default() -> Self {
         Self {
             seed: 0,
+            start_date_ns: DEFAULT_DATE_NS,
             schedule: SchedulingPolicy::Fair,
             switches: None,
             stall_budget_ns: None,

@@ -60,7 +60,8 @@ cfg_if::cfg_if! {
 pub use aliases::{HIDDEN_PREFIX, HOOKS_ROOT, NODES_ROOT, PathAliases, relative_to_program};
 pub use capabilities::HostCapabilities;
 pub use command::{
-    Command, Error, Event, EventKind, ExitStatus, Progress, SchedulingPolicy, Settings, TimeNs,
+    Command, DEFAULT_DATE_NS, Error, Event, EventKind, ExitStatus, Progress, SchedulingPolicy,
+    Settings, TimeNs,
 };
 pub use debuggee::{Activity, Debuggee, Runtime};
 pub use failure::{Failure, HostFault, ProgramFault};

@@ -203,7 +203,7 @@ impl CpuInfo {
 }
 
 impl ProgramFile {
-    fn describe(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         match self.hash.as_str() {
             "" => "unreadable".to_owned(),
             hash => format!("{} ({} bytes)", short_hash(hash), self.bytes),

@@ -27,6 +27,22 @@ pub struct Evidence {
     /// The thread switches that `--explore` forced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub switches: Option<SwitchEvidence>,
+    /// The software under test, if the run failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub setup: Option<Setup>,
+}
+
+/// The software of a run, as someone would set it up by hand.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Setup {
+    /// The name and the version of each package.
+    pub versions: Vec<String>,
+    /// The name and the command line of each of the first processes.
+    pub commands: Vec<String>,
+    /// The configuration files of the first node, by path.
+    pub files: BTreeMap<String, String>,
+    /// The assumptions about the file system, if disks were simulated.
+    pub assumptions: Option<String>,
 }
 
 /// The stack traces of one process.

@@ -21,7 +21,7 @@ pub use checker::report::{LatencyMs, MessageCounts, OpCounts};
 pub use class::{ClassDocument, FailureGroup, Submission};
 pub use environment::{BuildInfo, CpuInfo, EnvironmentDocument, FileRole, ProgramFile};
 pub use evidence::{
-    Evidence, EvidenceCompletion, EvidenceEvent, EvidenceMessage, EvidenceOp, NodeStacks,
+    Evidence, EvidenceCompletion, EvidenceEvent, EvidenceMessage, EvidenceOp, NodeStacks, Setup,
     StderrExcerpt, ThreadStack, TrafficSummary,
 };
 pub use grade::{

@@ -22,7 +22,7 @@ const MAX_LINE_CHARS: usize = 1000;
 pub struct OutputLine {
     pub(crate) time_us: u64,
     pub(crate) process: Arc<str>,
-    /// `stdout` or `stderr`.
+    /// `stdout`, `stderr`, or `disk` for a file operation.
     pub(crate) stream: &'static str,
     pub(crate) text: String,
 }
@@ -34,7 +34,7 @@ pub(crate) fn read_output(dir: &RunDir, ids: &[String], max_bytes: u64) -> Vec<O
         let process = Arc::from(id.as_str());
         let byte_share = max_bytes / ids.len() as u64;
         let line_share = MAX_TOTAL_LINES / ids.len();
-        for stream in ["stdout", "stderr"] {
+        for stream in ["disk", "stdout", "stderr"] {
             let name = format!("{NODES_DIR}/{id}.{stream}.log");
             let log = read_timestamped_log(dir, &name, byte_share, line_share);
             lines.extend(log.into_iter().map(|(time_us, text)| OutputLine {

@@ -43,7 +43,7 @@ pub struct DiskFault {
     pub mode: DiskMode,
     /// A text that the relative path of an affected file must contain.
     pub file: String,
-    /// The seed that chooses the place of a corruption, or the last free space of a full disk.
+    /// The seed that chooses the file and the offset of a corruption.
     pub seed: u32,
 }
 

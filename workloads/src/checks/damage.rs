@@ -5,47 +5,134 @@
 
 use checker::Verdict;
 use checker::formatting::{format_list, format_seconds, format_truncated_list};
-use checker::report::{Anomaly, AnomalyKind, CheckCategory, CheckResult, Step};
+use checker::report::{Anomaly, AnomalyCategory, AnomalyKind, CheckCategory, CheckResult, Step};
+use hardware::{DiskHit, FileSystem};
 
-use crate::event::{Event, NodeEventKind};
+use crate::event::{Event, NodeEvent, NodeEventKind};
 use crate::fault::Fault;
 use crate::timeline::DiskDamage;
 
 /// Maximum number of effects of disk faults that an anomaly lists.
 const MAX_LISTED_HITS: usize = 3;
 
-/// The descriptions of the effects of disk faults, in order.
+/// The effects of disk faults and power losses, in order.
 #[derive(Default)]
-pub(super) struct DiskHits(Vec<String>);
+pub(super) struct DiskEffects {
+    effects: Vec<Effect>,
+    /// The index of the latest invocation.
+    last_op: u64,
+}
 
-impl DiskHits {
-    pub(super) fn on_event(&mut self, event: &Event) {
-        if let Event::Node(event) = event
-            && let NodeEventKind::DiskFault(hit) = &event.kind
-            && Fault::from_disk_mode(hit.mode).damages_disk()
-        {
-            let time = format_seconds(event.time_ns);
-            self.0.push(format!("{} {hit} ({time})", event.node));
+struct Effect {
+    event: NodeEvent,
+    /// The index of the last invocation before it.
+    last_op: u64,
+}
+
+impl Effect {
+    fn hit(&self) -> Option<&DiskHit> {
+        match &self.event.kind {
+            NodeEventKind::DiskFault(hit) => Some(hit),
+            _ => None,
         }
     }
 
-    /// Adds the damage to each anomaly, and withdraws those that it may explain.
-    pub(super) fn apply(self, checks: &mut [CheckResult], damage: &DiskDamage) {
-        if self.0.is_empty() {
+    fn describe(&self) -> String {
+        let event = &self.event;
+        format!(
+            "{} {} ({})",
+            event.node,
+            event.describe(),
+            format_seconds(event.time_ns)
+        )
+    }
+}
+
+impl DiskEffects {
+    pub(super) fn on_event(&mut self, event: &Event) {
+        match event {
+            Event::Invoke(op) => self.last_op = op.index,
+            Event::Node(event) if is_damage(&event.kind) => self.effects.push(Effect {
+                event: event.clone(),
+                last_op: self.last_op,
+            }),
+            _ => {}
+        }
+    }
+
+    /// Adds the damage to the anomalies, and withdraws those that it may explain.
+    pub(super) fn apply(
+        self,
+        checks: &mut [CheckResult],
+        damage: &DiskDamage,
+        file_system: FileSystem,
+    ) {
+        if self.effects.is_empty() {
             return;
         }
 
-        let hits = format_truncated_list(self.0.into_iter(), MAX_LISTED_HITS);
+        let mut steps = Vec::new();
+        let hits = Vec::from_iter(
+            self.effects
+                .iter()
+                .filter(|effect| effect.hit().is_some())
+                .map(Effect::describe),
+        );
+        if !hits.is_empty() {
+            let list = format_truncated_list(hits.into_iter(), MAX_LISTED_HITS);
+            steps.push(format!("Disk faults in this run: {list}."));
+        }
+        steps.push(file_system.assumptions().to_owned());
+
         for check in checks {
             excuse_outages(check, damage);
             doubt_late_stop(check, damage);
-            for anomaly in &mut check.anomalies {
-                anomaly.steps.push(Step {
-                    text: format!("Disk faults in this run: {hits}."),
-                    edge: None,
-                });
+            for index in 0..check.anomalies.len() {
+                let anomaly = &mut check.anomalies[index];
+                anomaly
+                    .steps
+                    .extend(steps.iter().cloned().map(|text| Step { text, edge: None }));
+                if let Some(effect) = self.find_nearest(anomaly) {
+                    check.extend_summary(index, &format!("{}.", effect.describe()));
+                }
             }
         }
+    }
+
+    /// Returns the first effect between the operations of an anomaly. Otherwise returns the last
+    /// earlier one on its nodes, if that can still matter.
+    fn find_nearest(&self, anomaly: &Anomaly) -> Option<&Effect> {
+        let first_op = anomaly.ops.iter().min().copied().unwrap_or(u64::MAX);
+        let last_op = anomaly.ops.iter().max().copied().unwrap_or(u64::MAX);
+        let mut candidates = self.effects.iter().filter(|effect| {
+            effect.last_op < last_op && !effect.hit().is_some_and(|hit| hit.is_text_log)
+        });
+        let is_on_its_nodes = |effect: &&Effect| {
+            anomaly
+                .nodes
+                .iter()
+                .any(|node| effect.event.node.split('.').next() == node.split('.').next())
+        };
+
+        let mut between = candidates
+            .clone()
+            .filter(|effect| effect.last_op >= first_op);
+        if let Some(effect) = between.clone().find(is_on_its_nodes).or(between.next()) {
+            return Some(effect);
+        }
+
+        // A power loss cannot take away what was written after it, but it can stop a node.
+        let has_stopped = anomaly.kind.category() == AnomalyCategory::NodeError;
+        candidates
+            .rfind(|effect| is_on_its_nodes(effect) && (has_stopped || effect.hit().is_some()))
+    }
+}
+
+fn is_damage(event: &NodeEventKind) -> bool {
+    match event {
+        NodeEventKind::DiskFault(hit) => Fault::from_disk_mode(hit.mode).damages_disk(),
+        NodeEventKind::LostChanges { .. } => true,
+        _ => false,
     }
 }
 

@@ -58,7 +58,7 @@ pub struct RunChecks<'a> {
     rules: PanicGuard<'a, Vec<CheckResult>>,
     scenario: ScenarioResults<'a>,
     coverage: Coverage<'a>,
-    disk_hits: damage::DiskHits,
+    disk_effects: damage::DiskEffects,
     self_reports: self_reports::SelfReports,
     adapters: Option<adapter::AdapterMonitor>,
     side_channel: Option<PanicGuard<'a, SideChannelResult>>,
@@ -153,7 +153,7 @@ impl<'a> RunChecks<'a> {
             scenario: ScenarioResults::new(scenario),
             coverage: Coverage::new(scenario, options, layout, faults.permanent),
             faults,
-            disk_hits: damage::DiskHits::default(),
+            disk_effects: damage::DiskEffects::default(),
             self_reports: self_reports::SelfReports::default(),
             adapters: adapter::AdapterMonitor::new(scenario, layout),
             side_channel: side_channel.map(|monitor| PanicGuard::new(Box::new(monitor))),
@@ -179,7 +179,7 @@ impl<'a> RunChecks<'a> {
 
         self.stats.on_event(event, faults);
         self.coverage.on_event(event);
-        self.disk_hits.on_event(event);
+        self.disk_effects.on_event(event);
         self.self_reports.on_event(event);
         if let Some(adapters) = &mut self.adapters {
             let is_test_failure = !adapters.on_event(event, faults);
@@ -301,7 +301,8 @@ impl<'a> RunChecks<'a> {
         let position = scenario_checks_position(&checks);
         checks.splice(position..position, self.scenario.results(&self.faults));
         self.self_reports.finish(&mut checks);
-        self.disk_hits.apply(&mut checks, self.faults.disks());
+        self.disk_effects
+            .apply(&mut checks, self.faults.disks(), self.options.file_system);
 
         self.coverage
             .record_shortened_faults(&self.options, &self.faults);

@@ -39,6 +39,8 @@ pub enum NodeEventKind {
     },
     /// A disk fault took effect.
     DiskFault(Box<DiskHit>),
+    /// The node is about to be restarted, to show what its files hold after a disk error.
+    RecoveryCheck,
     /// The nemesis paused the node.
     Paused,
     /// The node was resumed after a pause.
@@ -103,6 +105,9 @@ impl NodeEvent {
                 format!("lost {}", format_list(&items))
             }
             NodeEventKind::DiskFault(hit) => hit.to_string(),
+            NodeEventKind::RecoveryCheck => {
+                "killed and restarted with an empty page cache, to check its recovery".to_owned()
+            }
             NodeEventKind::Reported(report) => report.to_string(),
             NodeEventKind::Paused => "paused by the nemesis".to_owned(),
             NodeEventKind::Resumed => "resumed by the nemesis".to_owned(),

@@ -113,6 +113,7 @@ const PARTITION: FaultDefinition = FaultDefinition {
         partition. Each partition has a random shape: two halves, a single isolated node, an \
         isolated minority, or a ring in which every node sees a different majority. Clients can \
         still reach their nodes.",
+    by_hand: "run `iptables -A INPUT -s PEER -j DROP` on both sides",
     scope: FaultScope::LinksOfNodes,
     parameter_keys: &[],
     virtual_time: None,
@@ -129,6 +130,7 @@ const ONEWAY: FaultDefinition = FaultDefinition {
     explanation: "Drops all messages in one direction between some pairs of nodes, while the \
         other direction keeps working. For example, n0 receives messages from n1, but n1 \
         receives none from n0.",
+    by_hand: "run `iptables -A INPUT -s SENDER -j DROP` on the receiver",
     scope: FaultScope::Links,
     parameter_keys: &[],
     virtual_time: None,
@@ -144,6 +146,7 @@ const ONEWAY: FaultDefinition = FaultDefinition {
 const LOSS: FaultDefinition = FaultDefinition {
     explanation: "Drops 10% to 50% of the messages between nodes while the fault is active. For \
         a constant loss rate throughout the run, use --loss instead.",
+    by_hand: "use `tc qdisc add dev DEVICE root netem loss PERCENT`",
     scope: FaultScope::Links,
     parameter_keys: &[],
     virtual_time: None,
@@ -159,6 +162,7 @@ const LOSS: FaultDefinition = FaultDefinition {
 const DUPLICATE: FaultDefinition = FaultDefinition {
     explanation: "Delivers 20% to 60% of the messages between nodes twice while the fault is \
         active. For a constant rate throughout the run, use --duplicate instead.",
+    by_hand: "use `tc qdisc add dev DEVICE root netem duplicate PERCENT`",
     scope: FaultScope::Links,
     parameter_keys: &[],
     virtual_time: None,
@@ -174,6 +178,7 @@ const DUPLICATE: FaultDefinition = FaultDefinition {
 const REORDER: FaultDefinition = FaultDefinition {
     explanation: "Holds back 20% to 60% of the messages between nodes for up to 200 ms, so that \
         later messages overtake them.",
+    by_hand: "use `tc qdisc add dev DEVICE root netem delay TIME JITTER`",
     scope: FaultScope::LinksOrRareMessage,
     parameter_keys: &[],
     virtual_time: None,
@@ -188,6 +193,7 @@ const REORDER: FaultDefinition = FaultDefinition {
 
 const DELAY: FaultDefinition = FaultDefinition {
     explanation: "Adds 50 to 500 ms of latency to half of the links between nodes.",
+    by_hand: "use `tc qdisc add dev DEVICE root netem delay TIME`",
     scope: FaultScope::Links,
     parameter_keys: &[],
     virtual_time: None,
@@ -204,6 +210,7 @@ const KILL: FaultDefinition = FaultDefinition {
     explanation: "Kills a single node or a minority of the nodes with SIGKILL. Each node is \
         restarted later and receives init again. A killed node loses its in-memory state but \
         keeps the files in its working directory, even if it has not synced them.",
+    by_hand: "use `kill -KILL`, and start the process again",
     scope: FaultScope::Processes,
     parameter_keys: &[],
     virtual_time: None,
@@ -220,6 +227,7 @@ const PAUSE: FaultDefinition = FaultDefinition {
     explanation: "Temporarily suspends a single node or a minority of the nodes, simulating a \
         long garbage collection pause. A paused node keeps its state, but its leases and timers \
         may have expired by the time it resumes.",
+    by_hand: "use `kill -STOP`, and later `kill -CONT`",
     scope: FaultScope::ProcessesOrClients,
     parameter_keys: &[],
     virtual_time: None,
@@ -236,6 +244,7 @@ const SKEW: FaultDefinition = FaultDefinition {
     explanation: "Skews the clocks on a single node or a minority of the nodes. Either the wall \
         clock jumps by up to 5 seconds, or all clocks run up to 5% fast or slow. This fault \
         requires virtual time.",
+    by_hand: "run the process under `faketime`",
     scope: FaultScope::Nodes,
     parameter_keys: &[],
     virtual_time: Some(VirtualTimeNeed {
@@ -255,6 +264,7 @@ const ISOLATE: FaultDefinition = FaultDefinition {
     explanation: "Cuts one node off from all other nodes for the middle half of the run. Clients \
         can still reach the isolated node. This single long partition helps to detect nodes that \
         share state outside the network.",
+    by_hand: "run `iptables -A INPUT -s PEER -j DROP` on both sides",
     scope: FaultScope::LinksOfNodes,
     parameter_keys: &[],
     virtual_time: None,
@@ -272,6 +282,8 @@ const POWER: FaultDefinition = FaultDefinition {
         node is killed, loses a random part of the file changes that it has not made durable \
         with fsync, and is restarted later. This includes created, renamed and removed files. To \
         lose power at every sync in turn, use --crash-points. This fault requires virtual time.",
+    by_hand: "keep the data on an ext4 image (`mount -o loop`), kill the process, copy the \
+        image while it is mounted, and start from the copy",
     scope: FaultScope::Nodes,
     parameter_keys: &[],
     virtual_time: Some(VirtualTimeNeed {
@@ -292,6 +304,7 @@ const CORRUPT: FaultDefinition = FaultDefinition {
         of that file, and restarts it. All random corruptions of a run hit the same minority of \
         the nodes. A node that detects the damage may exit or refuse requests, but it must not \
         serve wrong data. This fault requires virtual time.",
+    by_hand: "kill the process, and edit the file with `dd conv=notrunc` or `truncate`",
     scope: FaultScope::Nodes,
     parameter_keys: &["mode", "file"],
     virtual_time: Some(DISK_NEEDS_VIRTUAL_TIME),
@@ -306,9 +319,11 @@ const CORRUPT: FaultDefinition = FaultDefinition {
 
 const DISK_ERROR: FaultDefinition = FaultDefinition {
     explanation: "Makes the writes or the syncs of a minority of the nodes fail with EIO, or \
-        fills their disks, so that files cannot grow (ENOSPC). A node may exit, and is restarted \
-        when its disk works again. Combine this fault with power to find a node that ignores the \
-        errors. This fault requires virtual time.",
+        fills their disks, so that writes stop short or fail with ENOSPC. A failed sync loses its \
+        data. A node may exit, but must start again when its disk works. Each affected node is \
+        restarted before the final reads. This fault requires virtual time.",
+    by_hand: "keep the data on a small file system. For ENOSPC, fill it with another file. \
+        For EIO, put it on a `dm-flakey` device with `error_writes`",
     scope: FaultScope::Nodes,
     parameter_keys: &["mode", "file"],
     virtual_time: Some(DISK_NEEDS_VIRTUAL_TIME),
@@ -324,6 +339,7 @@ const DISK_ERROR: FaultDefinition = FaultDefinition {
 const SLOW_DISK: FaultDefinition = FaultDefinition {
     explanation: "Adds 50 to 500 ms to each sync on a single node or a minority of the nodes. \
         This fault requires virtual time.",
+    by_hand: "keep the data on a `dm-delay` device",
     scope: FaultScope::Nodes,
     parameter_keys: &["latency_ms", "file"],
     virtual_time: Some(DISK_NEEDS_VIRTUAL_TIME),

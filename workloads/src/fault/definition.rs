@@ -9,6 +9,8 @@ use super::Fault;
 pub struct FaultDefinition {
     /// The paragraph that `splitbrain explain` prints.
     pub explanation: &'static str,
+    /// A way to cause the fault on a real machine, as a clause in Markdown.
+    pub by_hand: &'static str,
     /// The parts of a cluster that the fault can hit.
     pub scope: FaultScope,
     /// The keys of a `[[fault]]` table that set its [`FaultParameters`](super::FaultParameters).

@@ -44,6 +44,12 @@ pub enum ParseOptionError {
     /// The text is not a fraction of operations.
     #[error("invalid availability `{0}`: expected `total` or a number from 0 to 1")]
     Availability(String),
+    /// The text is not a date.
+    #[error(
+        "invalid date `{0}`: expected `today`, or a date in the years 2000 to 2199, such as \
+         \"2030-06-01\" or \"2030-06-01T12:00:00Z\""
+    )]
+    Date(String),
 }
 
 /// An invalid argument of `--option`.

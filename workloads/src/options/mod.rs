@@ -2,6 +2,7 @@
 
 mod check_only;
 mod consistency_models;
+mod date;
 mod error;
 mod flags;
 mod keywords;
@@ -22,6 +23,7 @@ use serde_json::{Map, Value};
 use crate::fault::Fault;
 
 pub use consistency_models::ConsistencyModels;
+pub use date::StartDate;
 pub use error::{AssignError, ParseOptionError, UnknownNameError};
 pub use flags::argument_name;
 pub use keywords::{LatencyDist, Liveness, NemesisTarget, Topology};
@@ -84,6 +86,10 @@ pub struct RunOptions {
     pub unsynced_boot: bool,
     /// The file system that a power loss simulates: `ext4`, or `strict` for weaker guarantees.
     pub file_system: FileSystem,
+    /// The date at which the clocks start in virtual time: `today`, a day such as `2030-06-01`, or
+    /// a time such as `2030-06-01T12:00:00Z`. Defaults to 2024-01-01.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub date: Option<StartDate>,
     /// The network topology that the broadcast workload sends to the nodes.
     pub topology: Topology,
     /// Fraction of all operations that must succeed, even during faults: `total`, or a number from
@@ -152,6 +158,7 @@ impl Default for RunOptions {
             power_at_sync: None,
             unsynced_boot: false,
             file_system: FileSystem::Ext4,
+            date: None,
             topology: Topology::Grid,
             availability: None,
             key_count: None,

@@ -3,6 +3,7 @@
 //! A node that detects a disk fault may exit or refuse requests. It must begin to do so while the
 //! fault is active, or within [`GRACE_NS`] afterwards. A corrupted file stays corrupted, so its
 //! node gets that time again at each start. The outage lasts until the node serves again.
+//! A node that is restarted after the last error must come back.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -127,6 +128,13 @@ impl DiskDamage {
             }
             NodeEventKind::Exited(_) if node.may_stop(event.time_ns) => {
                 node.stopped.insert(process.to_owned());
+            }
+            // The disk works, so nothing excuses this start.
+            NodeEventKind::RecoveryCheck => {
+                node.errors_expire_ns = 0;
+                node.stopped.clear();
+                node.refused.clear();
+                self.recovered_ns = Some(event.time_ns);
             }
             NodeEventKind::Ready => {
                 node.stopped.remove(process);

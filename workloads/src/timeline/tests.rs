@@ -41,6 +41,7 @@ fn after_disk_hit(mode: DiskMode) -> FaultTimeline {
         mode,
         path: "log".to_owned(),
         offset: 0,
+        is_text_log: false,
     };
     let mut timeline = new_timeline();
     timeline.on_event(&fault_event(1, 0, Fault::from_disk_mode(mode), true));

@@ -44,7 +44,7 @@ pub(crate) struct LogArgs {
 
     /// Show only these message types, or kinds of line.
     ///
-    /// The kinds are op, send, deliver, drop, fault, node, stdout and stderr.
+    /// The kinds are op, send, deliver, drop, fault, node, disk, stdout and stderr.
     #[arg(long = "type", value_name = "TYPES", value_delimiter = ',')]
     types: Vec<String>,
 

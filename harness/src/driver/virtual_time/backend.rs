@@ -338,6 +338,11 @@ impl NodeBackend for VirtualBackend<'_> {
         self.world.lose_power(node)
     }
 
+    fn remount(&mut self, node: usize) -> Vec<LostChange> {
+        self.world.keep_ticking(false);
+        self.world.remount(node)
+    }
+
     fn sync_disks(&mut self) {
         self.world.sync_disks();
     }

@@ -35,6 +35,9 @@ impl Nemesis<'_> {
         // All processes stop before any disk changes, because they may share a directory.
         let mut actions = Vec::new();
         let mut disk_actions = Vec::new();
+        if *effect == NodeFault::Power {
+            actions.push(NemesisAction::Silence(id, self.fault(id).action.nodes()));
+        }
         for process in self.plan.victims(self.fault(id)) {
             match effect {
                 NodeFault::Kill => actions.push(NemesisAction::Kill(process)),

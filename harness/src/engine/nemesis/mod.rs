@@ -34,6 +34,8 @@ pub(super) enum NemesisAction {
     BreakLinks(FaultId, Vec<(usize, usize)>, LinkEffect),
     /// Apply an effect to the connections on this route.
     BreakConnections(FaultId, Route, LinkFault),
+    /// Drop all packets from and to these hosts.
+    Silence(FaultId, Vec<usize>),
     /// Remove whatever effect the fault had on the network.
     Healed(FaultId),
     /// Send a message that was held back on this link.

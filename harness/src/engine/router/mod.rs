@@ -54,6 +54,8 @@ pub(super) struct Router {
     /// side of a partition as the node that it calls.
     fault_domains: Vec<usize>,
     pub(super) links: LinkTable<Link>,
+    /// The hosts that have no power, by the plan index of their fault.
+    pub(super) unpowered_hosts: BTreeMap<usize, Vec<usize>>,
     /// The active faults on TCP connections, by plan index.
     pub(super) connection_faults: BTreeMap<usize, (Route, LinkFault)>,
     /// Whether the run has no latency, loss, duplication or faults. Messages are then delivered
@@ -183,6 +185,7 @@ impl Router {
                 ids.into_iter().map(str::to_owned).collect(),
             ),
             connection_faults: BTreeMap::new(),
+            unpowered_hosts: BTreeMap::new(),
             is_ideal: options.latency == Some(0.0)
                 && options.loss == 0.0
                 && options.duplicate == 0.0

@@ -12,6 +12,13 @@ use crate::engine::{NS_PER_MS, TimeNs};
 const MIN_LATENCY_NS: TimeNs = 20_000;
 
 impl Router {
+    /// Returns whether a host has no power, so that it neither sends nor answers packets.
+    fn is_unpowered(&self, host: usize) -> bool {
+        self.unpowered_hosts
+            .values()
+            .any(|hosts| hosts.contains(&host))
+    }
+
     /// Returns the effect of the active faults on packets between two endpoints.
     fn packet_effect(&self, from: usize, to: usize) -> LinkEffect {
         let link = self.link_index(self.fault_domains[from], self.fault_domains[to]);
@@ -75,6 +82,8 @@ impl Router {
         let is_dropped = self.drops_packet(route.from, route.to);
         if !is_dropped {
             None
+        } else if self.is_unpowered(route.from) || self.is_unpowered(route.to) {
+            Some(DropReason::NodeDown)
         } else if self.packet_effect(route.from, route.to).cut {
             Some(DropReason::LinkCut)
         } else {
@@ -116,6 +125,10 @@ impl Links for Router {
     }
 
     fn drops_packet(&mut self, from: usize, to: usize) -> bool {
+        if self.is_unpowered(from) || self.is_unpowered(to) {
+            return from != to;
+        }
+
         let is_between_nodes = from < self.node_count && to < self.node_count;
         if !is_between_nodes || self.fault_domains[from] == self.fault_domains[to] {
             return false;

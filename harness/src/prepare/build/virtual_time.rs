@@ -77,6 +77,7 @@ async fn run_in_world(command: &BuildCommand<'_>, world: &mut World) -> Result<(
                 }
                 EventKind::Socket(_)
                 | EventKind::Sync(_)
+                | EventKind::FileOperations(_)
                 | EventKind::Stall(_)
                 | EventKind::DiskFault(_) => {}
             }

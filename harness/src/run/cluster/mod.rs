@@ -42,6 +42,7 @@ use crate::program::{Grant, Program};
 use build::{BuildError, BuiltTree, FailedStep};
 pub(crate) use inputs::add_scenario;
 pub(crate) use packages::named_programs;
+pub(super) use packages::package_versions;
 pub use packages::{MissingPackages, check_packages};
 use programs::Programs;
 use staging::LargeInputs;

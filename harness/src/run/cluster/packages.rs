@@ -1,5 +1,6 @@
 //! Finds the installed programs that a scenario needs.
 
+use std::cell::LazyCell;
 use std::path::{Path, PathBuf};
 
 use sandbox::lookup;
@@ -69,6 +70,54 @@ pub fn check_packages(scenario: &Scenario) -> Result<(), MissingPackages> {
     }
 }
 
+/// Returns the name and the installed version of each package of a scenario that has a known one.
+pub(in crate::run) fn package_versions(scenario: &Scenario) -> Vec<String> {
+    let dpkg_status =
+        LazyCell::new(|| std::fs::read_to_string("/var/lib/dpkg/status").unwrap_or_default());
+    let mut versions = Vec::new();
+    for (package, file) in &scenario.packages {
+        let name = package.rsplit("::").next().unwrap_or(package);
+        let path = find_command(file.as_ref(), scenario).unwrap_or_else(|| file.into());
+        let path = path.canonicalize().unwrap_or(path);
+
+        let is_from_system = path.starts_with("/usr") && !path.starts_with("/usr/local");
+        let version = if is_from_system {
+            debian_version(&dpkg_status, name)
+        } else {
+            conda_version(&path, name)
+        };
+        versions.extend(version.map(|version| format!("{name} {version}")));
+    }
+    versions
+}
+
+fn debian_version(status: &str, name: &str) -> Option<String> {
+    let header = format!("Package: {name}\n");
+    let entry = status
+        .split("\n\n")
+        .find(|entry| entry.starts_with(&header))?;
+    entry
+        .lines()
+        .find_map(|line| line.strip_prefix("Version: "))
+        .map(str::to_owned)
+}
+
+/// Looks for `conda-meta/NAME-VERSION-BUILD.json` in the environment that contains `file`.
+fn conda_version(file: &Path, name: &str) -> Option<String> {
+    let records = file
+        .ancestors()
+        .find_map(|dir| dir.join("conda-meta").read_dir().ok())?;
+    for record in records.flatten() {
+        let file_name = record.file_name().to_string_lossy().into_owned();
+        if let [_build, version, package] = Vec::from_iter(file_name.rsplitn(3, '-'))[..]
+            && package == name
+        {
+            return Some(version.to_owned());
+        }
+    }
+    None
+}
+
 /// Returns the commands and packages of a scenario as programs, for the paths that they name.
 pub(crate) fn named_programs(scenario: &Scenario) -> Vec<Program> {
     let builds = scenario
@@ -110,13 +159,18 @@ pub(super) fn find_command(name: &Path, scenario: &Scenario) -> Option<PathBuf> 
 
     // Debian installs many servers here, and leaves it out of the `PATH` of ordinary users.
     let servers_dir = PathBuf::from("/usr/sbin");
+    search_dirs(scenario)
+        .chain([servers_dir])
+        .map(|dir| dir.join(name))
+        .find(|file| lookup::is_file(file))
+}
+
+/// Iterates over the directories of the scenario's `path`.
+pub(super) fn search_dirs(scenario: &Scenario) -> impl Iterator<Item = PathBuf> {
     scenario
         .search_path
         .iter()
         .flat_map(|pattern| expand_star(pattern))
-        .chain([servers_dir])
-        .map(|dir| dir.join(name))
-        .find(|file| lookup::is_file(file))
 }
 
 /// Returns the directories that match a path with one `*` component. Those are usually versions, so

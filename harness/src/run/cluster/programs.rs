@@ -10,7 +10,7 @@ use sandbox::lookup;
 use workloads::Scenario;
 use workloads::scenario::{FILES_VARIABLE, Layout, Process, Role, Variables};
 
-use super::packages::find_command;
+use super::packages::{find_command, search_dirs};
 use super::shipped::ShippedFiles;
 use super::{Root, go};
 use crate::program::{Grant, Program};
@@ -72,9 +72,11 @@ impl<'a> Programs<'a> {
         let project = self.project_text();
         let mut files = BTreeMap::new();
         for host in root.hosts(self.layout) {
-            if self.layout.client_of(host).is_some() {
+            let is_adapter = self.layout.client_of(host).is_some();
+            if is_adapter || !self.layout.has_adapters() {
                 files.extend(self.scenario.embedded_files.clone());
-            } else {
+            }
+            if !is_adapter {
                 files.extend(self.scenario.files_on(self.layout, host, &project));
             }
         }
@@ -140,6 +142,7 @@ impl<'a> Programs<'a> {
             .map(|word| resolver.resolve(variables.expand(word)))
             .collect();
         let mut program = Program::with_derived_args(bin, args);
+        program.search_dirs = search_dirs(self.scenario).collect();
         for (name, value) in env {
             program.env.push((name.clone(), variables.expand(value)));
         }
@@ -245,6 +248,7 @@ impl<'a> Programs<'a> {
         };
         let placeholder = self.expand(process, &["-".into()], &table.env, shipped);
         program.env.extend(placeholder.env);
+        program.search_dirs = placeholder.search_dirs;
 
         if let Some(folder) = program.folder.take() {
             program.grants.push(Grant::Read(folder));

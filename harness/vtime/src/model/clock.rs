@@ -3,10 +3,7 @@
 use hardware::ClockSkew;
 
 use super::entropy::stable_hash;
-use crate::command::TimeNs;
-
-/// Wall-clock time at the start of a world: 2024-01-01, in nanoseconds since the Unix epoch.
-pub(crate) const WALL_CLOCK_START_NS: u64 = 1_704_067_200_000_000_000;
+use crate::command::{DEFAULT_DATE_NS, TimeNs};
 
 /// Initial value of the monotonic clock, as if the machine had been up for a while.
 pub(crate) const MONOTONIC_START_NS: u64 = 1_000_000_000_000;
@@ -95,8 +92,8 @@ pub(crate) struct NodeClock {
     since_ns: TimeNs,
     /// Monotonic clock reading at `since_ns`.
     monotonic_base_ns: u64,
-    /// Permanent offset of the wall clock. Changing the skew does not affect it.
-    offset_ns: u64,
+    /// The wall clock at the start of the world. Changing the skew does not affect it.
+    wall_start_ns: u64,
 }
 
 impl Default for NodeClock {
@@ -113,13 +110,13 @@ impl NodeClock {
             previous_drift_ppm: 0,
             since_ns: 0,
             monotonic_base_ns: MONOTONIC_START_NS + offset_ns,
-            offset_ns,
+            wall_start_ns: DEFAULT_DATE_NS + offset_ns,
         }
     }
 
-    /// Moves the wall clock ahead for good.
-    pub(crate) fn shift_wall_clock(&mut self, ns: u64) {
-        self.offset_ns += ns;
+    /// Moves the wall clock for good.
+    pub(crate) fn shift_wall_clock(&mut self, ns: i64) {
+        self.wall_start_ns = self.wall_start_ns.saturating_add_signed(ns);
     }
 
     /// Applies `skew` from `now_ns` on. Only the wall clock jumps: it is reset to the correct time
@@ -130,7 +127,7 @@ impl NodeClock {
             previous_drift_ppm: self.skew.drift_ppm,
             since_ns: now_ns,
             monotonic_base_ns: self.monotonic_ns(now_ns),
-            offset_ns: self.offset_ns,
+            wall_start_ns: self.wall_start_ns,
         };
     }
 
@@ -146,9 +143,7 @@ impl NodeClock {
 
     /// Returns the wall clock reading at the start of the current skew.
     fn wall_base_ns(&self) -> i128 {
-        i128::from(WALL_CLOCK_START_NS + self.offset_ns)
-            + i128::from(self.since_ns)
-            + i128::from(self.skew.offset_ns)
+        i128::from(self.wall_start_ns) + i128::from(self.since_ns) + i128::from(self.skew.offset_ns)
     }
 
     /// Returns the time elapsed on the node's clocks since the start of the current skew.
@@ -214,7 +209,7 @@ mod tests {
             },
             second,
         );
-        assert_eq!(clock.wall_ns(second), WALL_CLOCK_START_NS + second - 5);
+        assert_eq!(clock.wall_ns(second), DEFAULT_DATE_NS + second - 5);
         assert_eq!(clock.monotonic_ns(second), MONOTONIC_START_NS + second);
 
         clock.set_skew(
@@ -230,7 +225,7 @@ mod tests {
         );
         assert_eq!(
             clock.wall_ns(2 * second),
-            WALL_CLOCK_START_NS + 2 * second + second / 20
+            DEFAULT_DATE_NS + 2 * second + second / 20
         );
 
         clock.set_skew(ClockSkew::default(), 2 * second);
@@ -238,7 +233,7 @@ mod tests {
             clock.monotonic_ns(2 * second),
             MONOTONIC_START_NS + 2 * second + second / 20
         );
-        assert_eq!(clock.wall_ns(2 * second), WALL_CLOCK_START_NS + 2 * second);
+        assert_eq!(clock.wall_ns(2 * second), DEFAULT_DATE_NS + 2 * second);
     }
 
     #[test]

@@ -5,11 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::clock::WALL_CLOCK_START_NS;
 use super::entropy::stable_hash;
 use super::footprint::{ENTRY_BYTES, Footprint};
 use crate::aliases::{NODES_ROOT, PROGRAM_ROOT};
-use crate::command::TimeNs;
+use crate::command::{DEFAULT_DATE_NS, TimeNs};
 
 /// The directory, within a node's own, that stands in for `/dev/shm`.
 pub(crate) const NODE_SHM_DIR: &str = ".shm";
@@ -91,6 +90,8 @@ pub(crate) struct FileTable {
     pub(crate) mapped: BTreeSet<FileKey>,
     /// The access times that programs have set. Reading a file does not change its times.
     pub(crate) accessed_ns: BTreeMap<FileKey, i128>,
+    /// The modification times that were set explicitly, and that the host's clock could also give.
+    pub(crate) explicit_times_ns: BTreeSet<i128>,
     /// The numbers that `/proc` shows for pipes and sockets, by their real inode numbers.
     anonymous_inodes: BTreeMap<u64, usize>,
 }
@@ -118,7 +119,7 @@ impl FileTable {
         let volume = Volume::of_path(path);
         let has_own_time = is_mutable(volume, host) && volume != Volume::Program;
         let modified_ns = if !has_own_time {
-            WALL_CLOCK_START_NS.into()
+            DEFAULT_DATE_NS.into()
         } else if host.is_recent {
             now_ns.into()
         } else {
@@ -185,6 +186,7 @@ impl Footprint for FileTable {
     fn footprint_bytes(&self) -> usize {
         let entries = self.entries.len()
             + self.mapped.len()
+            + self.explicit_times_ns.len()
             + self.accessed_ns.len()
             + self.anonymous_inodes.len();
         let path_bytes: usize = self.generations.keys().map(String::len).sum();
@@ -263,9 +265,6 @@ mod tests {
         let time_ns = |path| table(OLD, path).observe(OLD, 20).modified_ns;
         assert_eq!(time_ns("/usr/lib/os.py"), 123);
         assert_eq!(time_ns("/virtual-program/_/.venv/lib/python3.12/a.py"), 123);
-        assert_eq!(
-            time_ns("/virtual-program/_/a.py"),
-            WALL_CLOCK_START_NS.into()
-        );
+        assert_eq!(time_ns("/virtual-program/_/a.py"), DEFAULT_DATE_NS.into());
     }
 }

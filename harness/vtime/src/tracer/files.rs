@@ -12,6 +12,9 @@ use crate::stubs::StubDir;
 /// The maximum number of paths in [`FileView::opened_files`].
 const MAX_OPENED_FILES: usize = 20_000;
 
+/// The time by which the timestamp of a file may lag behind the host's clock.
+const TIMESTAMP_LAG_NS: i128 = 1_000_000_000;
+
 /// The file system as programs see it.
 pub(crate) struct FileView {
     /// The replacements for files that would expose the host.
@@ -34,9 +37,17 @@ impl FileView {
         }
     }
 
-    /// Returns the real time at which the world was created, in nanoseconds since the Unix epoch.
-    pub(super) fn created_at_ns(&self) -> i128 {
-        self.created_at_ns
+    /// Returns the earliest real timestamp that a change during the run can have.
+    pub(super) fn earliest_timestamp_ns(&self) -> i128 {
+        self.created_at_ns - TIMESTAMP_LAG_NS
+    }
+
+    /// Records that a file has been given a virtual time. If the run's date is not in the past, that
+    /// would look like a change.
+    pub(super) fn record_explicit_time(&mut self, time_ns: i128) {
+        if time_ns >= self.earliest_timestamp_ns() {
+            self.table.explicit_times_ns.insert(time_ns);
+        }
     }
 
     pub(super) fn set_aliases(&mut self, aliases: PathAliases) {

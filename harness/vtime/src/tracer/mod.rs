@@ -18,6 +18,7 @@
 //! - `run`: the main loop, its events, and the grace period at the end of a run.
 //! - `dispatch`: a thread's time slice, from resuming until it next blocks.
 //! - `startup`, `lifecycle`: node startup, clone, exec and exit.
+//! - `tmp`: the files in `/tmp` that outlive a process.
 //! - `registration`: the records of new processes and threads.
 //! - `after_exec`: the initial stack, the clock page and the CPU features of a new program.
 //! - `waits`: parking and waking threads.
@@ -71,6 +72,7 @@ mod stops;
 mod syscalls;
 mod tasks;
 mod time;
+mod tmp;
 mod waits;
 mod watchdog;
 

@@ -9,7 +9,7 @@ use std::os::unix::fs::MetadataExt;
 use bytes::BytesMut;
 
 use super::state::Node;
-use crate::command::{SchedulingPolicy, Settings, TimeNs};
+use crate::command::{DEFAULT_DATE_NS, SchedulingPolicy, Settings, TimeNs};
 use crate::model::clock::NodeClock;
 use crate::model::footprint::{ENTRY_BYTES, Footprint, total_bytes};
 use crate::model::stagger::{
@@ -57,8 +57,12 @@ impl Nodes {
                 node.clock = NodeClock::with_offset(clock_offset_ns(settings.seed, index));
             }
             if let SchedulingPolicy::Explore { seed, .. } = settings.schedule {
-                node.clock.shift_wall_clock(wall_clock_fraction_ns(seed));
+                node.clock
+                    .shift_wall_clock(wall_clock_fraction_ns(seed).cast_signed());
             }
+            node.clock.shift_wall_clock(
+                settings.start_date_ns.cast_signed() - DEFAULT_DATE_NS.cast_signed(),
+            );
             nodes.push(node);
         }
 

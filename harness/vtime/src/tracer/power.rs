@@ -29,6 +29,20 @@ impl World {
             return Vec::new();
         }
 
+        let machine = self
+            .network
+            .host(node)
+            .map_or(vec![node], |host| host.nodes.clone());
+        for other in machine {
+            let state = &mut self.nodes[other];
+            state.power_lost_ns = Some(self.now_ns);
+            state.tmp = None;
+            if state.has_used_tmp {
+                self.diagnostics
+                    .record_note(Some(other), "wrote to /tmp, which a power loss empties");
+            }
+        }
+
         if self.running_users_of_disk(node).is_empty() {
             // `/dev/shm` is in memory. The directory is missing unless the node has used it.
             let state = &self.nodes[node];
@@ -97,7 +111,12 @@ impl World {
                     self.nodes.may_have_events.insert(node);
                 }
             }
-            Some(fault) => self.disks.start_fault(node, id, fault),
+            Some(fault) => {
+                if self.has_disk(node) {
+                    self.disk(node).model.fill();
+                }
+                self.disks.start_fault(node, id, fault);
+            }
         }
     }
 }

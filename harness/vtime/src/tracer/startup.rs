@@ -6,9 +6,9 @@ use std::os::unix::ffi::OsStrExt;
 
 use sandbox::Sandbox;
 
-use super::World;
 use super::state::{ResumeAction, ThreadId, WaitReason};
 use super::syscalls::filter;
+use super::{World, tmp};
 use crate::arch::{Registers, tracer_traps};
 use crate::command::{Command, Error};
 use crate::sys::fd::{into_nonblocking_file, pipe};
@@ -62,6 +62,11 @@ impl World {
         node_state.shm_parent.clone_from(&command.shm_parent);
         let canonical = command.directory.canonicalize();
         node_state.directory = canonical.unwrap_or_else(|_| command.directory.clone());
+
+        if let Err(error) = tmp::carry_over(node_state, tracee.tid) {
+            let refusal = format!("could not keep all of its files in /tmp: {}", error.kind());
+            self.diagnostics.record_refusal(node, refusal);
+        }
 
         let pipes = Pipes {
             stdin: in_write,

@@ -368,6 +368,8 @@ pub(crate) struct Node {
     pub(crate) tmp_entries: Option<Vec<PathBuf>>,
     /// The `/tmp` of the latest start, if the sandbox mounts one. This handle keeps it alive.
     pub(crate) tmp: Option<cap_std::fs::Dir>,
+    /// Whether the node has opened a file in `/tmp` for writing.
+    pub(crate) has_used_tmp: bool,
     /// The time at which the node's machine last lost power.
     pub(crate) power_lost_ns: Option<TimeNs>,
     /// The threads that `F_SETOWN` has named.

@@ -44,3 +44,8 @@ fn program_is_not_root_and_owns_its_files() {
         assert_eq!(output.stdout(0), "ok\n", "{output:?}");
     }
 }
+
+#[test]
+fn asynchronous_io_behaves_as_on_linux() {
+    assert_conforms("asynchronous");
+}

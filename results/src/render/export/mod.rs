@@ -5,6 +5,7 @@ mod github;
 mod gradescope;
 pub(crate) mod junit;
 mod report;
+mod reproduction;
 #[cfg(test)]
 mod tests;
 mod text;

@@ -37,6 +37,8 @@ pub struct TestReport {
     pub(super) item_ids: Option<Vec<String>>,
     /// Whether this is a grade without a score.
     pub(super) not_graded: bool,
+    /// The run, if the report is about a single one.
+    pub(super) run: Option<Box<VerdictDocument>>,
 }
 
 /// One test case of a report.
@@ -250,6 +252,7 @@ impl TestReport {
             cases,
             item_ids: None,
             not_graded: false,
+            run: None,
         }
     }
 
@@ -264,7 +267,10 @@ impl TestReport {
             )
             .with_evidence(Some(run))
         });
-        Self::new(&run.workload, run.verdict, &run.summary, cases.collect())
+        Self {
+            run: Some(Box::new(run.clone())),
+            ..Self::new(&run.workload, run.verdict, &run.summary, cases.collect())
+        }
     }
 
     /// Converts a grade to a report with one case per item.

@@ -1,6 +1,7 @@
 //! CSV and Markdown. Names and notes can contain program output, so each format escapes them.
 
 use super::report::{ReportCase, TestReport};
+use super::reproduction::reproduction_section;
 use crate::document::EvidenceMessage;
 use crate::quote::{escape_and_truncate_middle, escape_control};
 
@@ -75,7 +76,8 @@ impl TestReport {
             .filter(|case| !case.details.is_empty())
             .take(MAX_DETAILED_FAILURES)
             .map(failure_section);
-        for part in rows.chain(failures) {
+        let steps = self.run.as_deref().and_then(reproduction_section);
+        for part in rows.chain(steps).chain(failures) {
             if !fits(text.len() + part.len()) {
                 return text + TRUNCATION_NOTICE;
             }
@@ -115,7 +117,7 @@ fn write_csv_row(writer: &mut csv::Writer<Vec<u8>>, cells: &[String]) {
 }
 
 /// Truncates `text` to a single line and escapes Markdown syntax.
-fn escape_markdown(text: &str) -> String {
+pub(super) fn escape_markdown(text: &str) -> String {
     const MAX_CHARS: usize = 400;
 
     let mut line = String::new();
@@ -140,13 +142,16 @@ fn markdown_row(case: &ReportCase) -> String {
     )
 }
 
-fn failure_section(case: &ReportCase) -> String {
-    // Use an indented code block, because its content cannot close it the way it could close a
-    // fence.
-    let lines = case.details.lines().chain(["", &case.replay]);
-    let code: String = lines
+/// Returns an indented code block. Its content cannot close it the way it could close a fence.
+pub(super) fn code_block<'a>(lines: impl IntoIterator<Item = &'a str>) -> String {
+    lines
+        .into_iter()
         .map(|line| format!("    {}\n", escape_control(line)))
-        .collect();
+        .collect()
+}
+
+fn failure_section(case: &ReportCase) -> String {
+    let code = code_block(case.details.lines().chain(["", &case.replay]));
     format!(
         "\n### {}\n\n{}{code}",
         escape_markdown(&case.name),

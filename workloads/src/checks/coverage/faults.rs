@@ -41,6 +41,7 @@ pub(super) struct FaultCoverage {
     lacks_datagrams: bool,
     /// The IDs of the disk faults that have not touched a file yet.
     idle_disk_faults: BTreeSet<usize>,
+    has_hit_text_log: bool,
     started: usize,
     /// The faults that take effect if work follows, by ID.
     pending: BTreeMap<usize, FaultClass>,
@@ -162,8 +163,13 @@ impl FaultCoverage {
         self.pending.values().any(duplicates) || self.overlapping.keys().any(duplicates)
     }
 
-    /// Counts a disk fault when it first touches a file.
+    /// Counts a disk fault when it first touches a file with data.
     fn on_disk_hit(&mut self, hit: &DiskHit) {
+        if hit.is_text_log {
+            self.has_hit_text_log = true;
+            return;
+        }
+
         let class = FaultClass {
             kind: Fault::from_disk_mode(hit.mode),
             is_between_nodes: false,
@@ -286,7 +292,10 @@ impl FaultCoverage {
         }
 
         let classes = &self.overlapping;
-        let reason = if classes.is_empty() && !self.idle_disk_faults.is_empty() {
+        let reason = if classes.is_empty() && self.has_hit_text_log {
+            "the disk faults hit only text logs, which the programs neither sync nor read. If such \
+             a file holds data, name it with `file` in a [[fault]]."
+        } else if classes.is_empty() && !self.idle_disk_faults.is_empty() {
             "the disk faults touched no file. They affect only files that a node writes or syncs \
              in its working directory, and whose path contains any given `file`."
         } else if self.started == 0 {

@@ -7,7 +7,7 @@ pub struct BuiltInScenario {
     pub name: &'static str,
     /// The TOML source.
     pub text: &'static str,
-    /// The name and the contents of its adapter, and of its workload file if it has one.
+    /// The name and the contents of its adapter or its node, and of any workload file.
     pub files: &'static [(&'static str, &'static str)],
 }
 
@@ -59,6 +59,12 @@ built_in! {
     "servers/" "nats-corruption" + "nats_adapter.py" + "final-set.toml",
     "servers/" "patroni-failover" + "patroni_adapter.py" + "final-set.toml",
     "servers/" "patroni-synchronous" + "patroni_adapter.py" + "final-set.toml",
+    "servers/" "leveldb-full-disk" + "embedded_store.py" + "final-set.toml",
+    "servers/" "leveldb-reopen" + "embedded_store.py" + "final-set.toml",
+    "servers/" "lmdb-nometasync" + "embedded_store.py" + "final-set.toml",
+    "servers/" "lmdb-sync" + "embedded_store.py" + "final-set.toml",
+    "servers/" "sqlite-synchronous-full" + "embedded_store.py" + "final-set.toml",
+    "servers/" "sqlite-synchronous-extra" + "embedded_store.py" + "final-set.toml",
 }
 
 /// Returns the built-in scenario with this name.

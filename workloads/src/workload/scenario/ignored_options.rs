@@ -194,7 +194,9 @@ impl Scenario {
             "nemesis_delay" if !has_delays && !awaits_messages => {
                 "`nemesis` has neither `delay` nor `reorder`"
             }
-            "unsynced_boot" if !has_power_loss && options.power_at_sync.is_none() => {
+            "unsynced_boot" | "file_system"
+                if !has_power_loss && options.power_at_sync.is_none() =>
+            {
                 "the run has no power loss"
             }
             _ => return None,

@@ -101,7 +101,7 @@ pub struct Scenario {
     pub packages: BTreeMap<String, String>,
     /// Directories that are searched for commands after `PATH`. One component may be `*`.
     pub search_path: Vec<String>,
-    /// The contents of the files that a built-in scenario gives to its adapter, by name.
+    /// The files that a built-in scenario gives to its adapter, or else to its nodes, by name.
     pub embedded_files: BTreeMap<String, String>,
     /// The contents of the files that `files` keys list, by path.
     shipped_files: BTreeMap<String, String>,

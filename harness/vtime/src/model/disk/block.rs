@@ -27,7 +27,7 @@ pub(super) enum Update {
     /// The first write to a hole or to reserved space. The block reads as zeros until the journal
     /// has recorded it.
     Fill,
-    /// The zeroing of a part, by a truncation or a punched hole. It precedes that change's commit.
+    /// The zeroing of the part after a truncation, which precedes the commit of that truncation.
     Trim,
     /// The removal of the block. The old contents stay until the journal has recorded it.
     Free,
@@ -132,15 +132,15 @@ impl Block {
     }
 
     /// Starts to write the updates up to `newest`. The journal entry `lsn` waits for new data, but
-    /// not for overwrites (`data=ordered`).
-    pub(super) fn start_writeback(&mut self, newest: Lsn, lsn: Lsn) {
+    /// for overwrites only if `is_ordered` is set.
+    pub(super) fn start_writeback(&mut self, newest: Lsn, lsn: Lsn, mut is_ordered: bool) {
         let first = self.first_cached();
-        let mut is_new_data = false;
+
         for version in &mut self.versions[first..] {
-            is_new_data |= matches!(version.update, Update::Fill | Update::Extend);
+            is_ordered |= matches!(version.update, Update::Fill | Update::Extend);
             if version.is_dirty() && version.lsn <= newest {
                 version.state = PageState::Writeback;
-                version.ordered_by = is_new_data.then_some(lsn);
+                version.ordered_by = is_ordered.then_some(lsn);
             }
         }
     }
@@ -184,19 +184,25 @@ impl Block {
         let needs_commit = |version: &Version| {
             version.lsn > committed && matches!(version.update, Update::Fill | Update::Free)
         };
-        let mut newest = self
+        let newest = self
             .versions
             .iter()
             .position(needs_commit)
             .unwrap_or(self.versions.len());
-        while newest > 0 && self.versions[newest - 1].state == PageState::Failed {
-            newest -= 1;
-        }
 
         let oldest = self
             .oldest_after_commit(committed)
             .max(self.version_at(written));
         oldest.min(newest)..=newest
+    }
+
+    /// Returns the newest version up to `index` whose write the device has not failed.
+    pub(super) fn skip_failed(&self, index: usize) -> usize {
+        let failed = self.versions[..index]
+            .iter()
+            .rev()
+            .take_while(|version| version.state == PageState::Failed);
+        index - failed.count()
     }
 
     /// Returns the version that the block had just after `lsn`.

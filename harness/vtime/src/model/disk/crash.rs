@@ -273,7 +273,13 @@ impl FileSampler<'_> {
         offset: u64,
         candidates: RangeInclusive<usize>,
     ) -> Tear {
-        let (oldest, newest) = candidates.into_inner();
+        let (oldest, mut newest) = candidates.into_inner();
+        // A failed write may have succeeded in part, or been repeated with a neighboring block.
+        if !matches!(self.survivors, Survivors::Blocks) {
+            newest = block.skip_failed(newest);
+        }
+        let oldest = oldest.min(block.skip_failed(newest));
+
         let mut tear_offset = 0;
         let index = match self.survivors {
             Survivors::Nothing => oldest,

@@ -116,7 +116,7 @@ impl FileState {
             .sum()
     }
 
-    fn written_parts(&self, range: &Range<u64>) -> Vec<Range<u64>> {
+    pub(super) fn written_parts(&self, range: &Range<u64>) -> Vec<Range<u64>> {
         self.written
             .overlapping(range)
             .map(|extent| extent.start.max(range.start)..extent.end.min(range.end))
@@ -128,9 +128,13 @@ impl FileState {
         let len = self.lengths.current().visible;
         self.inode_lsn = lsn;
         let changes_layout = match change {
-            Change::Write(range) => range.end > len,
-            Change::Reserve(range) => self.first_gap(range).is_some(),
-            Change::Allocate(range) => range.end > len || self.first_gap(range).is_some(),
+            // New blocks enter the journal only when they are written back.
+            Change::Write(range) => {
+                range.end > len
+                    && range.start < len.next_multiple_of(BLOCK_BYTES)
+                    && !len.is_multiple_of(BLOCK_BYTES)
+            }
+            Change::Reserve(_) | Change::Allocate(_) => true,
             Change::SetLen(new_len) => *new_len != len,
             Change::PunchHole(range) => range.start < len,
         };
@@ -147,7 +151,7 @@ impl FileState {
             }
             Change::SetLen(new_len) => {
                 if *new_len <= len {
-                    self.remove(lsn, *new_len..u64::MAX, read);
+                    self.remove(lsn, *new_len..u64::MAX, Update::Trim, read);
                 }
                 if *new_len < len {
                     self.truncation_lsn = lsn;
@@ -156,10 +160,15 @@ impl FileState {
             }
             // A hole never reaches beyond the last block of the file, and can remove all of that.
             Change::PunchHole(range) if range.start >= len => {}
-            Change::PunchHole(range) if range.end >= len => {
-                self.remove(lsn, range.start..len.next_multiple_of(BLOCK_BYTES), read);
+            Change::PunchHole(range) => {
+                let end = if range.end >= len {
+                    len.next_multiple_of(BLOCK_BYTES)
+                } else {
+                    range.end
+                };
+                self.remove(lsn, range.start..end, Update::Overwrite, read);
+                self.lengths.raise(lsn, 0, end);
             }
-            Change::PunchHole(range) => self.remove(lsn, range.clone(), read),
         }
     }
 
@@ -186,8 +195,8 @@ impl FileState {
         self.lengths.raise(lsn, range.end, 0);
     }
 
-    /// Frees the blocks within `range`, and zeroes the rest of it.
-    fn remove(&mut self, lsn: Lsn, range: Range<u64>, read: ReadBlock<'_>) {
+    /// Frees the blocks within `range`, and zeroes the rest of it as a `partial` update.
+    fn remove(&mut self, lsn: Lsn, range: Range<u64>, partial: Update, read: ReadBlock<'_>) {
         let len = self.lengths.current().visible;
         let freed = range.start.next_multiple_of(BLOCK_BYTES)..range.end - range.end % BLOCK_BYTES;
         for part in self.written_parts(&whole_blocks(&range)) {
@@ -195,7 +204,7 @@ impl FileState {
                 if freed.contains(&offset) {
                     self.push(offset, lsn, Update::Free, copy_block(offset, read));
                 } else if range.start < len {
-                    self.push(offset, lsn, Update::Trim, copy_block(offset, read));
+                    self.push(offset, lsn, partial, copy_block(offset, read));
                 }
             }
         }
@@ -239,10 +248,19 @@ impl FileState {
             .any(|(offset, block)| block.awaits_allocation() && !self.reserved.contains(offset))
     }
 
-    /// Starts to write the changes to `range` up to `newest`, as the journal entry `lsn`.
-    pub(super) fn start_writeback(&mut self, range: &Range<u64>, newest: Lsn, lsn: Lsn) {
+    /// Starts to write the changes to `range` up to `newest`, as the journal entry `lsn`. With
+    /// `is_ordered`, that entry waits for overwrites too.
+    pub(super) fn start_writeback(
+        &mut self,
+        range: &Range<u64>,
+        newest: Lsn,
+        lsn: Lsn,
+        is_ordered: bool,
+    ) {
         self.allocate_blocks(range, newest, lsn);
-        self.update_blocks(range, |block| block.start_writeback(newest, lsn));
+        self.update_blocks(range, |block| {
+            block.start_writeback(newest, lsn, is_ordered)
+        });
         self.ordered.push_back((lsn, range.clone()));
     }
 
@@ -277,7 +295,7 @@ impl FileState {
 
     /// Makes the changes up to `newest` durable at once, as the journal entry `lsn`.
     pub(super) fn write_through(&mut self, newest: Lsn, lsn: Lsn) {
-        self.start_writeback(&WHOLE_FILE, newest, lsn);
+        self.start_writeback(&WHOLE_FILE, newest, lsn, false);
         self.finish_writeback(&WHOLE_FILE, newest);
         self.commit(lsn);
     }

@@ -54,7 +54,8 @@ impl Lengths {
 
     /// Records a truncation, which may also extend the file.
     pub(super) fn set(&mut self, lsn: Lsn, len: u64) {
-        if len != self.current().visible {
+        let old = self.current();
+        if len != old.visible || len != old.journaled {
             self.0.push_back(Length {
                 lsn,
                 visible: len,

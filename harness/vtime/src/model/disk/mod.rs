@@ -6,6 +6,7 @@
 //! See also `docs/decisions/power-loss-follows-ext4.md`.
 //!
 //! - `block`, `length`, `file`: the earlier states of a file, and its space.
+//! - `space`: a full disk.
 //! - `sync`: makes changes durable.
 //! - `crash`: chooses among the states that remain.
 
@@ -13,6 +14,7 @@ mod block;
 mod crash;
 mod file;
 mod length;
+mod space;
 mod sync;
 #[cfg(test)]
 mod tests;
@@ -28,6 +30,7 @@ pub(crate) use block::{BLOCK_BYTES, ZERO_BLOCK, whole_blocks};
 pub(crate) use crash::{PowerLoss, Rollback};
 use file::FileState;
 pub(crate) use file::{Change, ReadBlock};
+use space::Space;
 pub(crate) use sync::{MIN_SYNC_NS, SyncScope, sample_sync_ns};
 use sync::{PendingSync, WRITEBACK_INTERVAL_NS};
 
@@ -78,6 +81,7 @@ pub(crate) struct Disk<C> {
     commit_due_ns: Option<TimeNs>,
     next_writeback_ns: TimeNs,
     pending_syncs: Vec<PendingSync>,
+    space: Space,
     files: BTreeMap<FileId, FileState>,
     /// The files with uncommitted changes, each with the last one.
     transaction: BTreeMap<FileId, Lsn>,
@@ -100,6 +104,7 @@ impl<C> Disk<C> {
             commit_due_ns: None,
             next_writeback_ns: WRITEBACK_INTERVAL_NS,
             pending_syncs: Vec::new(),
+            space: Space::default(),
             files: BTreeMap::new(),
             transaction: BTreeMap::new(),
             memory_bytes: 0,
@@ -117,6 +122,7 @@ impl<C> Disk<C> {
         change: &Change,
         read: ReadBlock<'_>,
     ) {
+        self.release_space(inode, change);
         let fits = self.observe(inode).affected_bytes(change) <= MAX_UNDO_BYTES as u64;
         if fits {
             self.journal(inode.id, |file, lsn| {
@@ -130,11 +136,6 @@ impl<C> Disk<C> {
             self.commit(self.lsn);
             self.forget_file(inode.id);
         }
-    }
-
-    /// Returns the first blocks in `range` of a file for which a write needs free space.
-    pub(crate) fn first_gap(&mut self, inode: Inode, range: &Range<u64>) -> Option<Range<u64>> {
-        self.observe(inode).first_gap(range)
     }
 
     /// Forgets a file, which makes its current contents durable.

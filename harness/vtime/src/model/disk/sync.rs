@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use hardware::FileSystem;
 
+use super::file::FileState;
 use super::{Disk, FileId, Lsn, WHOLE_FILE};
 use crate::command::TimeNs;
 use crate::model::entropy::Entropy;
@@ -60,13 +61,16 @@ impl<C> Disk<C> {
         !has_data && !has_commit
     }
 
-    /// Returns whether a sync of `scope` fails while the device does.
-    pub(crate) fn can_fail(&self, scope: &SyncScope) -> bool {
-        match scope {
-            SyncScope::File { id, range, .. } => {
-                self.files.get(id).is_some_and(|file| file.is_dirty(range))
-            }
-            SyncScope::Directory(_) | SyncScope::Everything => !self.is_clean(scope),
+    /// Decides whether a sync of `scope` fails while the device does. After one failure, a retry has
+    /// nothing to write, and usually succeeds.
+    pub(crate) fn sample_failure(&self, scope: &SyncScope, random: &mut Entropy) -> bool {
+        let SyncScope::File { id, range, .. } = scope else {
+            return !self.is_clean(scope);
+        };
+        match self.files.get(id) {
+            Some(file) if file.is_dirty(range) => true,
+            Some(file) if !file.blocks.is_empty() => random.below(4) == 0,
+            _ => false,
         }
     }
 
@@ -97,7 +101,7 @@ impl<C> Disk<C> {
     /// Starts a sync that completes at `end_ns`, even if its process is killed in the meantime.
     pub(crate) fn begin_sync(&mut self, scope: SyncScope, end_ns: TimeNs) {
         if let SyncScope::File { id, range, .. } = &scope {
-            self.start_writeback(*id, range);
+            self.start_writeback(*id, range, false);
         }
         let commits = self.commit_target(&scope);
         self.pending_syncs.push(PendingSync {
@@ -117,32 +121,34 @@ impl<C> Disk<C> {
     }
 
     /// Starts to write `range` of a file. New data becomes durable with the next commit.
-    fn start_writeback(&mut self, id: FileId, range: &Range<u64>) {
+    fn start_writeback(&mut self, id: FileId, range: &Range<u64>, is_ordered: bool) {
         if self
             .files
             .get(&id)
             .is_some_and(|file| file.memory_bytes() > 0)
         {
-            self.journal(id, |file, lsn| file.start_writeback(range, lsn, lsn));
+            self.journal(id, |file, lsn| {
+                file.start_writeback(range, lsn, lsn, is_ordered)
+            });
         }
     }
 
     /// Handles `sync_file_range`, which guarantees nothing by itself.
     pub(crate) fn request_writeback(&mut self, id: FileId, range: &Range<u64>) {
         if self.file_system == FileSystem::Ext4 {
-            self.start_writeback(id, range);
+            self.start_writeback(id, range, false);
         }
     }
 
     /// Handles a file that replaces another by a rename, or that is closed after it was emptied.
     /// ext4 then starts to write it (`auto_da_alloc`).
     pub(crate) fn on_replacement(&mut self, id: FileId) {
-        if self
+        let has_delayed_blocks = self
             .files
             .get(&id)
-            .is_some_and(|file| file.has_delayed_blocks())
-        {
-            self.request_writeback(id, &WHOLE_FILE);
+            .is_some_and(FileState::has_delayed_blocks);
+        if has_delayed_blocks && self.file_system == FileSystem::Ext4 {
+            self.start_writeback(id, &WHOLE_FILE, true);
         }
     }
 

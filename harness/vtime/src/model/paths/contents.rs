@@ -6,7 +6,7 @@ use std::fmt::Write;
 
 use super::{MachineView, ProcessView};
 use crate::arch::cpuinfo;
-use crate::model::clock::{MONOTONIC_START_NS, WALL_CLOCK_START_NS};
+use crate::model::clock::MONOTONIC_START_NS;
 
 /// The user and group ID of every process and file. `nobody` has it on nearly every system.
 pub(crate) const USER_ID: u32 = 65_534;
@@ -36,7 +36,7 @@ pub(super) const PRESSURE: &str = "some avg10=0.00 avg60=0.00 avg300=0.00 total=
 pub(super) fn proc_stub(name: &str, view: MachineView) -> Option<String> {
     match name {
         "meminfo" => Some(meminfo()),
-        "stat" => Some(proc_stat(view.cpus)),
+        "stat" => Some(proc_stat(view)),
         "uptime" => {
             let seconds = view.monotonic_ns / SECOND_NS;
             let hundredths = view.monotonic_ns % SECOND_NS / 10_000_000;
@@ -59,7 +59,6 @@ pub(super) fn proc_stub(name: &str, view: MachineView) -> Option<String> {
 /// Returns the stub for a file under `/proc/sys`, if there is one.
 pub(super) fn sysctl_stub(parts: &[&str]) -> Option<String> {
     let text = match parts {
-        ["kernel", "random", "boot_id"] => "00000000-0000-4000-8000-000000000000\n",
         ["kernel", "random", "entropy_avail"] => "256\n",
         ["kernel", "pid_max"] => "4194304\n",
         ["kernel", "osrelease"] => return Some(format!("{KERNEL_RELEASE}\n")),
@@ -128,8 +127,8 @@ fn format_sizes(sizes: &[(&str, u64)]) -> String {
 }
 
 /// Generates `/proc/stat`. Every CPU was idle from boot until the start of the simulation.
-fn proc_stat(cpus: u32) -> String {
-    let cpus = cpus.max(1);
+fn proc_stat(view: MachineView) -> String {
+    let cpus = view.cpus.max(1);
     let idle = MONOTONIC_START_NS / SECOND_NS * 100;
     let all = idle * u64::from(cpus);
     let mut text = format!("cpu  0 0 0 {all} 0 0 0 0 0 0\n");
@@ -137,7 +136,7 @@ fn proc_stat(cpus: u32) -> String {
         let _infallible = writeln!(text, "cpu{cpu} 0 0 0 {idle} 0 0 0 0 0 0");
     }
 
-    let booted = (WALL_CLOCK_START_NS - MONOTONIC_START_NS) / SECOND_NS;
+    let booted = (view.start_date_ns - MONOTONIC_START_NS) / SECOND_NS;
     let _infallible = write!(
         text,
         "intr 0\nctxt 0\nbtime {booted}\nprocesses 100\nprocs_running 1\nprocs_blocked 0\n\

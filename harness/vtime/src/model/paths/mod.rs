@@ -15,6 +15,8 @@ pub(crate) struct MachineView {
     pub(crate) cpus: u32,
     /// The monotonic clock, in nanoseconds.
     pub(crate) monotonic_ns: u64,
+    /// See `Settings::start_date_ns`.
+    pub(crate) start_date_ns: u64,
 }
 
 /// The virtual state of a process or of one of its threads. All IDs are virtual.

@@ -5,6 +5,7 @@ use super::*;
 
 const VIEW: MachineView = MachineView {
     cpus: 4,
+    start_date_ns: crate::command::DEFAULT_DATE_NS,
     monotonic_ns: 1_002_340_000_000,
 };
 

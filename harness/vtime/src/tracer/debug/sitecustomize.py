@@ -94,6 +94,24 @@ def watch(frame, event, argument, is_new=False):
     return it.trace_dispatch(frame, event, argument)
 
 
+def trace_future_threads():
+    """Wraps the functions that `threading` will use. Importing it early would change the run."""
+
+    def traced(start):
+        def start_traced(function, *args, **options):
+            def run(*args, **kwargs):
+                sys.settrace(watch)
+                return function(*args, **kwargs)
+
+            return start(run, *args, **options)
+
+        return start_traced
+
+    for name in ("start_new_thread", "start_joinable_thread"):
+        if hasattr(_thread, name):
+            setattr(_thread, name, traced(getattr(_thread, name)))
+
+
 def trace_all_threads():
     threading, frames = sys.modules.get("threading"), sys._current_frames()
     for frame in frames.values():
@@ -103,6 +121,8 @@ def trace_all_threads():
         return threading.settrace_all_threads(watch)
     if threading:
         threading.settrace(watch)
+    else:
+        trace_future_threads()
     if len(frames) > 1 and sys.version_info >= (3, 9):
         from ctypes import PYFUNCTYPE, c_int, c_void_p, py_object, pythonapi as api
 

@@ -49,8 +49,6 @@ struct ActiveFault {
     fault: DiskFault,
     /// The values of `DiskHit::is_text_log` that have been reported since the node last started.
     reported: BTreeSet<bool>,
-    /// Whether a write has taken the last free blocks.
-    is_space_used: bool,
 }
 
 impl Disks {
@@ -102,7 +100,6 @@ impl Disks {
         let active = ActiveFault {
             fault,
             reported: BTreeSet::new(),
-            is_space_used: false,
         };
         self.nodes[node].faults.insert(id, active);
     }
@@ -129,21 +126,6 @@ impl Disks {
     pub(crate) fn is_full(&self, node: usize) -> bool {
         self.find_fault(node, Path::new(""), |mode| mode == DiskMode::Full)
             .is_some()
-    }
-
-    /// Returns the number of blocks that a full disk gives to a write that needs `wanted`, which is
-    /// too few. Only the first write gets any. Other programs take the space that is freed later.
-    pub(crate) fn take_last_blocks(&mut self, node: usize, id: usize, wanted: u64) -> u64 {
-        let active = self.nodes[node]
-            .faults
-            .get_mut(&id)
-            .expect("the fault is active");
-        let was_used = std::mem::replace(&mut active.is_space_used, true);
-        if was_used {
-            0
-        } else {
-            u64::from(active.fault.seed) % wanted
-        }
     }
 
     /// Records that the active fault `id` has affected a call on `path`.

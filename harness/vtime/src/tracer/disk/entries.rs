@@ -18,8 +18,9 @@ use nix::unistd::linkat;
 use super::blocks::for_each_block;
 use crate::model::disk::{FileId, WHOLE_FILE};
 
-/// Limit on the depth of a tree that is removed. Each level takes stack space and descriptors.
-const MAX_DEPTH: usize = 128;
+/// Limit on the depth of a tree that is removed or copied.
+/// Each level takes stack space and descriptors.
+pub(crate) const MAX_DEPTH: usize = 128;
 
 /// A change to the entries of a directory.
 #[derive(Debug)]
@@ -69,18 +70,26 @@ impl RemovedEntry {
     /// Recreates the entry. If that copies a file, returns the identities of the copy and of the
     /// original.
     fn restore(&self, root: &Dir, path: &Path) -> io::Result<Option<(FileId, FileId)>> {
+        if let Self::File(_, original) = self
+            && original.metadata()?.nlink() > 0
+        {
+            let link = format!("/proc/self/fd/{}", original.as_raw_fd());
+            let (parent, name) = open_parent(root, path)?;
+            linkat(
+                AT_FDCWD,
+                link.as_str(),
+                parent,
+                name,
+                AtFlags::AT_SYMLINK_FOLLOW,
+            )?;
+            return Ok(None);
+        }
+        self.copy_to(root, path)
+    }
+
+    /// Like [`Self::restore`], but always copies a file.
+    pub(crate) fn copy_to(&self, root: &Dir, path: &Path) -> io::Result<Option<(FileId, FileId)>> {
         match self {
-            Self::File(_, original) if original.metadata()?.nlink() > 0 => {
-                let link = format!("/proc/self/fd/{}", original.as_raw_fd());
-                let (parent, name) = open_parent(root, path)?;
-                linkat(
-                    AT_FDCWD,
-                    link.as_str(),
-                    parent,
-                    name,
-                    AtFlags::AT_SYMLINK_FOLLOW,
-                )?;
-            }
             Self::File(id, original) => {
                 let copy = root
                     .open_with(path, OpenOptions::new().write(true).create_new(true))?

@@ -65,7 +65,7 @@ impl MappedFile {
         let inode = Inode { id: self.id, len };
         for (&offset, old) in self.update_copy(range).range(..len) {
             let stored = offset..len.min(offset + BLOCK_BYTES);
-            self.has_filled_hole |= disk.first_gap(inode, &stored).is_some();
+            self.has_filled_hole |= disk.needs_space(inode, &stored);
             let mut read_old = |_, block: &mut [u8]| block[..old.len()].copy_from_slice(old);
             disk.record(self.node, inode, &Change::Write(stored), &mut read_old);
         }

@@ -81,7 +81,7 @@ pub(crate) struct TrackedDisk {
     blind_spots: BTreeSet<BlindSpot>,
     /// The unreported lines about the file operations of each node.
     logs: BTreeMap<usize, String>,
-    random: Entropy,
+    pub(crate) random: Entropy,
 }
 
 impl TrackedDisk {

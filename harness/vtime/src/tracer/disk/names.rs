@@ -1,12 +1,13 @@
 //! Passes the changes to directories to the model, once their system calls have succeeded.
 
+use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
 use cap_std::fs::{Dir, MetadataExt};
 
 use super::entries::{EntryChange, open_root};
 use super::{BlindSpot, TrackedDisk};
-use crate::model::disk::Inode;
+use crate::model::disk::{Change, Inode};
 
 impl TrackedDisk {
     /// Records that `node` is about to request a directory change.
@@ -35,6 +36,19 @@ impl TrackedDisk {
             {
                 self.model.on_replacement(inode.id);
             }
+        }
+
+        if let Some((id, file)) = change.removed_file()
+            && let Ok(metadata) = file.metadata()
+            && metadata.nlink() == 0
+        {
+            self.model.release_space(
+                Inode {
+                    id,
+                    len: metadata.len(),
+                },
+                &Change::SetLen(0),
+            );
         }
 
         let is_creation = matches!(change, EntryChange::Create(_));

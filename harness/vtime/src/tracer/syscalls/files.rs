@@ -8,10 +8,10 @@ use super::fd_probe::charge_repeated_lookup;
 use super::{Syscall, SyscallAction, fifos, host, metadata, paths, procfs};
 use crate::image::page::PATH_ADDRESSES;
 use crate::model::addresses::resolver_file;
-use crate::model::entropy::Entropy;
+use crate::model::entropy::{Entropy, stable_hash};
 
 use crate::model::paths::external::external_path;
-use crate::model::paths::{MachineView, machine_stub};
+use crate::model::paths::{MachineView, machine_stub, split};
 use crate::tracer::World;
 use crate::tracer::state::{Fixups, Node};
 
@@ -113,8 +113,12 @@ fn stub_content(world: &mut World, call: &Syscall, path: &[u8]) -> Option<Vec<u8
         let entropy = &mut world.thread_process_mut(call.thread).entropy;
         return Some(generate_uuid(entropy).into());
     }
+
     if !path.starts_with(b"/proc") && !path.starts_with(b"/sys") {
         return None;
+    }
+    if split(path) == ["proc", "sys", "kernel", "random", "boot_id"] {
+        return Some(boot_id(world, call).into());
     }
     if let Some(content) = procfs::read(world, call, path) {
         return Some(content);
@@ -122,9 +126,23 @@ fn stub_content(world: &mut World, call: &Syscall, path: &[u8]) -> Option<Vec<u8
 
     let view = MachineView {
         cpus: world.settings.visible_cpus,
+        start_date_ns: world.settings.start_date_ns,
         monotonic_ns: world.clock_reading_ns(call.thread, libc::CLOCK_MONOTONIC),
     };
     machine_stub(path, view).map(String::into_bytes)
+}
+
+/// Returns an ID that differs for each machine, and after each power loss.
+fn boot_id(world: &World, call: &Syscall) -> String {
+    let node = world.node_index(call.thread);
+    let machine = world
+        .network
+        .host(node)
+        .and_then(|host| host.nodes.first().copied())
+        .unwrap_or(node);
+    let boot = world.nodes[node].power_lost_ns.unwrap_or(u64::MAX);
+    let seed = stable_hash(&[world.settings.seed, boot], b"boot_id");
+    generate_uuid(&mut Entropy::new(seed, machine, 0, 0))
 }
 
 /// Returns the virtualized target of a symlink that contains a process or thread ID.
@@ -145,6 +163,7 @@ fn record_open(world: &mut World, call: &Syscall, path: &Path, flags: i32) {
     let node = world.node_index(call.thread);
     world.nodes[node].has_random_device |= path.as_os_str().as_encoded_bytes().ends_with(b"random");
     if flags & (libc::O_WRONLY | libc::O_RDWR) != 0 {
+        world.nodes[node].has_used_tmp |= call.given_path.starts_with(b"/tmp/");
         record_external_write(&mut world.nodes[node], path);
     } else if flags & libc::O_DIRECTORY == 0
         && resolver_file(&call.given_path, world.network.hosts()).is_none()

@@ -207,7 +207,10 @@ fn private_path(world: &World, call: &Syscall, path: &[u8]) -> Option<Vec<u8>> {
     }
 
     let shm = ensure_subdirectory(parent, NODE_SHM_DIR);
-    let tmp = ensure_subdirectory(&shm, &format!("tmp-{index}-{}", node.start_count));
+    let tmp = ensure_subdirectory(
+        &shm,
+        &format!("tmp-{index}-{}", node.power_lost_ns.unwrap_or(0)),
+    );
     Some([tmp.as_os_str().as_bytes(), rest].concat())
 }
 

@@ -120,7 +120,7 @@ pub(super) fn timerfd_settime(world: &mut World, call: &Syscall) -> SyscallActio
 
     // `timerfd_create` does not record the clock ID, so infer it from the value: wall-clock
     // timestamps are far larger than monotonic ones.
-    let is_wall = spec.value_ns > crate::model::clock::WALL_CLOCK_START_NS / 2;
+    let is_wall = spec.value_ns > crate::command::DEFAULT_DATE_NS / 2;
     let clock = if is_wall {
         libc::CLOCK_REALTIME
     } else {

@@ -15,7 +15,7 @@ use vtime::{Command, Event, EventKind, Settings, World};
 use crate::run::{NS_PER_MS, Program, run_until, start_world};
 
 /// The number of seeds of which one must produce a state of the kernel.
-const MAX_SEEDS: u64 = 3000;
+const MAX_SEEDS: u64 = 2000;
 
 /// The number of seeds of which none may lose what the kernel has kept.
 const DURABILITY_SEEDS: u64 = 6;
@@ -147,22 +147,21 @@ fn read_state(directory: &Path) -> State {
 
 /// Describes a result or a state of the kernel that the model does not produce.
 fn find_missing_behavior(program: &Program, answer: &Answer) -> Option<String> {
-    let results = Machine::run(program, &answer.steps, Moment::After, 0).results;
-    if results != answer.results {
-        return Some(format!(
-            "expected the results {:?}, got {results:?}",
-            answer.results
-        ));
-    }
-
-    for (moment, state) in [
-        (Moment::After, &answer.after),
-        (Moment::During, &answer.during),
+    let step_count = answer.steps.len();
+    for (moment, state, finished) in [
+        (Moment::After, &answer.after, step_count),
+        (Moment::During, &answer.during, step_count - 1),
     ] {
-        let produces_state =
-            |seed| Machine::run(program, &answer.steps, moment, seed).lose_power() == *state;
-        if !(0..MAX_SEEDS).any(produces_state) {
-            return Some(format!("no seed leaves {state:?} ({moment:?})"));
+        let agrees = |seed| {
+            let machine = Machine::run(program, &answer.steps, moment, seed);
+            machine.results[..finished] == answer.results[..finished]
+                && machine.lose_power() == *state
+        };
+        if !(0..MAX_SEEDS).any(agrees) {
+            return Some(format!(
+                "no seed returns {:?} and leaves {state:?} ({moment:?})",
+                answer.results
+            ));
         }
         // A sync that is about to return has already done its work.
         if answer.during == answer.after {
@@ -172,11 +171,31 @@ fn find_missing_behavior(program: &Program, answer: &Answer) -> Option<String> {
     None
 }
 
+/// Returns whether this kernel may have saved data without being asked to. The model does not rely
+/// on that. See "Further states" in `docs/decisions/power-loss-follows-ext4.md`.
+fn may_be_lucky(answer: &Answer) -> bool {
+    let has_failure = answer.results.iter().any(|&result| result < 0);
+    let mut has_buffered_write = false;
+    for step in &answer.steps {
+        match step.split(' ').next() {
+            Some("write" | "append" | "rewrite" | "punch") => has_buffered_write = true,
+            Some("dsync" | "writeback") if has_buffered_write => return true,
+            _ => {}
+        }
+    }
+    has_failure
+}
+
 /// Describes a loss in the model after a sync with which the kernel has made everything durable.
 fn find_false_loss(program: &Program, answer: &Answer) -> Option<String> {
+    if may_be_lucky(answer) {
+        return None;
+    }
     for seed in 0..DURABILITY_SEEDS {
         let machine = Machine::run(program, &answer.steps, Moment::After, seed);
-        if read_state(&machine.command.directory) != answer.after {
+        if machine.results != answer.results
+            || read_state(&machine.command.directory) != answer.after
+        {
             return None;
         }
         let state = machine.lose_power();

@@ -10,7 +10,7 @@ use nix::errno::Errno;
 use super::sync::{SyncRequest, sync};
 use super::write_calls::{FdInfo, WriteCall, file_range};
 use super::{Outcome, find_file};
-use crate::model::disk::{BLOCK_BYTES, Change, MAX_FILE_BYTES, SyncScope};
+use crate::model::disk::{Change, Inode, MAX_FILE_BYTES, SyncScope};
 use crate::tracer::World;
 use crate::tracer::disk::OpenFile;
 use crate::tracer::disk::text_logs::SAMPLE_BYTES;
@@ -59,16 +59,14 @@ impl Target {
         }
 
         let (fault, _) = find(DiskMode::Full)?;
-        let gap = world
-            .disk(self.node)
+        let disk = world.disk(self.node);
+        let limit = disk
             .model
-            .first_gap(self.file.inode(), range?)?;
-        let wanted = (gap.end - gap.start) / BLOCK_BYTES;
-        let granted = world.disks.take_last_blocks(self.node, fault, wanted);
+            .claim_space(self.file.inode(), range?, &mut disk.random)?;
         Some(Obstacle {
             fault,
             errno: Errno::ENOSPC,
-            limit: gap.start + granted * BLOCK_BYTES,
+            limit,
         })
     }
 
@@ -89,6 +87,51 @@ impl Target {
             &sample,
             world.files.opened_files(),
         )
+    }
+
+    /// Reduces `range` to the part that succeeds, records it, and returns the arguments for it.
+    fn write(
+        &self,
+        world: &mut World,
+        call: &Syscall,
+        write: WriteCall,
+        range: &mut Range<u64>,
+    ) -> Result<[u64; 6], Errno> {
+        let node = self.node;
+        let path = &self.file.path;
+        let mut line = format!(
+            "write {path:?}, {} bytes at {}",
+            range.end - range.start,
+            range.start
+        );
+        let mut args = call.args;
+
+        if let Some(Obstacle {
+            fault,
+            errno,
+            limit,
+        }) = self.find_obstacle(world, Some(range))
+        {
+            let is_append = range.start == self.file.metadata.len();
+            let is_text_log = is_append && self.is_text_log(world, call, write);
+            world.disks.hit(node, fault, path, is_text_log);
+
+            let count = limit.saturating_sub(range.start);
+            let Some(shortened) = write.shorten(call, count).filter(|_| count > 0) else {
+                world
+                    .disk(node)
+                    .log(node, format_args!("{line}: {errno:?}"));
+                return Err(errno);
+            };
+            args = shortened;
+            range.end = limit;
+            line += &format!(": only {count} written");
+        }
+
+        let disk = world.disk(node);
+        disk.before_change(node, &self.file, &Change::Write(range.clone()));
+        disk.log(node, format_args!("{line}"));
+        Ok(args)
     }
 
     /// Records changes that succeed or fail together. `space` is the range that they allocate.
@@ -121,66 +164,39 @@ pub(super) fn write(world: &mut World, call: &Syscall, write: WriteCall) -> Opti
     let fd = write.descriptor(call);
     let mut target = Target::find(world, call, fd)?;
     target.info.flags |= write.status_flags(call);
-    let Target {
-        node,
-        ref file,
-        ref info,
-    } = target;
-    let mut range = write.range(world, call, info, file.metadata.len())?;
+    let Inode { id, len } = target.file.inode();
+    let mut range = write.range(world, call, &target.info, len)?;
 
-    let mut line = format!(
-        "write {:?}, {} bytes at {}",
-        file.path,
-        range.end - range.start,
-        range.start
-    );
-    let mut args = call.args;
-    if let Some(Obstacle {
-        fault,
-        errno,
-        limit,
-    }) = target.find_obstacle(world, Some(&range))
-    {
-        let is_append = range.start == file.metadata.len();
-        let is_text_log = is_append && target.is_text_log(world, call, write);
-        world.disks.hit(node, fault, &file.path, is_text_log);
-
-        let count = limit.saturating_sub(range.start);
-        let Some(shortened) = write.shorten(call, count).filter(|_| count > 0) else {
-            world
-                .disk(node)
-                .log(node, format_args!("{line}: {errno:?}"));
-            return Some(Outcome::failure(errno as i32));
-        };
-        args = shortened;
-        range.end = limit;
-        line += &format!(": only {count} written");
+    let requested = range.clone();
+    let result = target.write(world, call, write, &mut range);
+    if world.disks.is_full(target.node) {
+        world
+            .disk(target.node)
+            .model
+            .on_write_while_full(id, &requested);
     }
-
-    let disk = world.disk(node);
-    disk.before_change(node, file, &Change::Write(range.clone()));
-    disk.log(node, format_args!("{line}"));
+    let args = match result {
+        Ok(args) => Some(args),
+        Err(errno) => return Some(Outcome::failure(errno as i32)),
+    };
 
     let mut outcome = Outcome::default();
     // `O_SYNC` includes this bit.
-    if info.flags & libc::O_DSYNC != 0 {
-        let is_data_only = info.flags & libc::O_SYNC != libc::O_SYNC;
+    if target.info.flags & libc::O_DSYNC != 0 {
+        let is_data_only = target.info.flags & libc::O_SYNC != libc::O_SYNC;
         let request = SyncRequest {
             name: if is_data_only { "O_DSYNC" } else { "O_SYNC" },
             scope: SyncScope::File {
-                id: file.inode().id,
+                id,
                 range,
                 is_data_only,
             },
-            path: file.path.clone(),
+            path: target.file.path,
             fd: Some(fd),
         };
         outcome = sync(world, call, [request]);
     }
-    Some(Outcome {
-        args: Some(args),
-        ..outcome
-    })
+    Some(Outcome { args, ..outcome })
 }
 
 /// Handles `ftruncate`, which needs no space.

@@ -230,14 +230,14 @@ fn inject_failure(world: &mut World, call: &Syscall, request: &SyncRequest) -> b
     let fault = world
         .disks
         .find_fault(node, &request.path, |mode| mode == DiskMode::Sync);
-    let mut has_failed = false;
+    let disk = world.disk(node);
     // `sync` has no way to report an error.
+    let can_fail = fault.is_some() && call.number != libc::SYS_sync;
+    let mut has_failed = can_fail && disk.model.sample_failure(&request.scope, &mut disk.random);
     if let Some((fault, _)) = fault
-        && call.number != libc::SYS_sync
-        && world.disk(node).model.can_fail(&request.scope)
+        && has_failed
     {
-        has_failed = true;
-        world.disk(node).model.fail_sync(&request.scope);
+        disk.model.fail_sync(&request.scope);
         let hit = world.disks.hit(node, fault, &request.path, false);
         if let SyncScope::File { id, .. } = request.scope {
             defer_errors(world, node, id, &hit);

@@ -27,9 +27,6 @@ const SECTOR_BYTES: u64 = 512;
 /// The `st_blksize` that files in `/proc` report.
 const PROCFS_BLOCK_BYTES: u64 = 1024;
 
-/// The time by which the timestamp of a file may lag behind the host's clock.
-const START_MARGIN_NS: i128 = SECOND_NS;
-
 /// The offset of the nanoseconds within a timestamp.
 const NANOS_OFFSET: usize = 8;
 
@@ -182,6 +179,10 @@ fn file_key(metadata: &fs::Metadata) -> FileKey {
 /// Handles `utimensat`.
 pub(super) fn set_times(world: &mut World, call: &Syscall) -> SyscallAction {
     record_access_time(world, call);
+    let modified_address = call.args[2].wrapping_add(size_of::<libc::timespec>() as u64);
+    if let Some(time_ns) = call.memory.read_timespec_ns(modified_address) {
+        world.files.record_explicit_time(time_ns.into());
+    }
     SyscallAction::PassThrough
 }
 
@@ -343,7 +344,7 @@ fn virtualize(
     }
 
     // Only a file that was created during the run has its creation time in its key.
-    let start_ns = world.files.created_at_ns() - START_MARGIN_NS;
+    let start_ns = world.files.earliest_timestamp_ns();
     let mut created_ns = 0;
     if read_time_ns(buffer, layout.ctime) >= start_ns
         && let Some(metadata) = metadata.or_else(|| read_metadata(world, call, flags))
@@ -363,7 +364,8 @@ fn virtualize(
         kind,
         size: read_u64(buffer, layout.size),
         modified_ns,
-        is_recent: modified_ns >= start_ns,
+        is_recent: modified_ns >= start_ns
+            && !world.files.table.explicit_times_ns.contains(&modified_ns),
     };
 
     let seen = observe(world, call, flags, real);
@@ -441,11 +443,12 @@ fn observe(
 
     let seen = world.files.table.observe(real, now_ns);
     // Before Linux 6.13, two writes within a few milliseconds can get the same timestamp. The
-    // virtual time is years ago, so the next write is certain to change it.
+    // virtual time is not the real one, so the next write is certain to change it.
     if real.is_recent && seen.volume == Volume::Nodes && real.kind != libc::S_IFLNK {
         let dir = &world.nodes[world.node_index(call.thread)].directory;
         if let Some(location) = FileLocation::from_call(world, call, flags) {
             location.set_modified(dir, seen.modified_ns);
+            world.files.record_explicit_time(seen.modified_ns);
         }
     }
     seen
