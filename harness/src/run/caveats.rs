@@ -28,7 +28,7 @@ const SANDBOX_ERRORS: [(&[&str], &str); 2] = [
         "the sandbox limits the length of a file (--disk-limit)",
     ),
     (
-        &["functionnotimplemented"],
+        &["errno38", "oserror38", "iouring"],
         "the sandbox denies some system calls, such as io_uring (--sandbox off)",
     ),
 ];
@@ -86,8 +86,8 @@ pub(super) fn apply(
     }
 }
 
-/// Returns whether a program has stopped or failed, rather than given clients a wrong result. The
-/// latter is a bug on any machine.
+/// Returns whether a program has stopped, or has not done what a scenario's check expects. An
+/// inconsistent history is a bug on any machine.
 fn is_failure_to_work(anomaly: &Anomaly) -> bool {
     use AnomalyKind::{NoFile, NoTraffic, WrongAnswer, WrongExit, WrongFile};
 
@@ -98,14 +98,14 @@ fn is_failure_to_work(anomaly: &Anomaly) -> bool {
     is_scenario_check || anomaly.kind.category() != AnomalyCategory::Safety
 }
 
-/// Returns the lowercase letters of the failures and of the programs' last errors.
+/// Returns the digits and lowercase letters of the failures and of the programs' last errors.
 fn error_letters(checks: &[CheckResult], nodes: &[NodeReport]) -> String {
     let summaries = checks.iter().map(|check| &check.summary);
     let errors = nodes.iter().flat_map(|node| &node.stderr_tail);
     summaries
         .chain(errors)
         .flat_map(|line| line.chars())
-        .filter(char::is_ascii_alphabetic)
+        .filter(char::is_ascii_alphanumeric)
         .map(|letter| letter.to_ascii_lowercase())
         .collect()
 }

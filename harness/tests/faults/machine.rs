@@ -210,3 +210,12 @@ fn pdb_stops_in_a_thread_of_a_restarted_node() {
         "(10)recover()",
     );
 }
+
+#[test]
+fn eviction_reveals_what_a_failed_sync_has_lost() {
+    let Some(env) = set_up() else { return };
+
+    let run = env.run_json("test failed-sync.toml --seed 1 --bin reads_back.py");
+
+    assert_verdict(&run, "valid", "");
+}

@@ -23,7 +23,7 @@ const DELAY: &str = "nemesis=[\"delay\"]";
 
 /// Every option, with a value, and another option without which it may be refused. The values are
 /// valid in both JSON and TOML.
-const OPTIONS: [(&str, &str, &str); 34] = [
+const OPTIONS: [(&str, &str, &str); 36] = [
     ("availability", "0.5", ""),
     ("concurrency", "3", ""),
     ("consistency_models", "\"linearizable\"", ""),

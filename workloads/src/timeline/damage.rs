@@ -132,7 +132,7 @@ impl DiskDamage {
             // The disk works, so nothing excuses this start.
             NodeEventKind::RecoveryCheck => {
                 node.errors_expire_ns = 0;
-                node.stopped.clear();
+                node.stopped.remove(process);
                 node.refused.clear();
                 self.recovered_ns = Some(event.time_ns);
             }

@@ -102,7 +102,12 @@ impl World {
         }
 
         match fault {
-            None => self.disks.end_fault(node, id),
+            None => {
+                let has_failed_syncs = self.disks.end_fault(node, id);
+                if has_failed_syncs && self.has_disk(node) {
+                    self.disk(node).model.on_device_repaired();
+                }
+            }
             Some(fault) if fault.mode.is_corruption() => {
                 let disk = self.disks.get(&self.nodes, node, self.now_ns);
                 let result = disk.corrupt(node, id, &fault, self.files.opened_files());

@@ -166,6 +166,17 @@ impl Block {
         self.discard(self.oldest_after_commit(committed));
     }
 
+    /// Forgets the latest updates if they have failed, and returns the writes that undo them in the
+    /// first `used_bytes`.
+    pub(super) fn evict_failed(&mut self, used_bytes: usize) -> Vec<(usize, Bytes)> {
+        let on_disk = self.skip_failed(self.versions.len());
+        let writes = self.restore(on_disk, 0..used_bytes);
+        for version in self.versions.drain(on_disk..) {
+            self.memory_bytes -= version.memory_bytes();
+        }
+        writes
+    }
+
     fn discard(&mut self, count: usize) {
         for version in self.versions.drain(..count) {
             self.memory_bytes -= version.memory_bytes();

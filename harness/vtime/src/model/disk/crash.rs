@@ -129,6 +129,7 @@ impl<C> Disk<C> {
         let file_system = self.file_system;
         self.update(id, |file| {
             file.observe_len(len);
+            journal.committed = journal.committed.max(file.committed);
             let survivors = if loss.loses_all_data {
                 Survivors::Nothing
             } else {

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use rangemap::RangeSet;
 
-use super::block::{BLOCK_BYTES, Block, Contents, Update, ZERO_BLOCK, whole_blocks};
+use super::block::{BLOCK_BYTES, Block, Contents, Update, ZERO_BLOCK, block_start, whole_blocks};
 use super::length::Lengths;
 use super::{Lsn, WHOLE_FILE};
 
@@ -44,6 +44,10 @@ pub(super) struct FileState {
     pub(super) layout_lsn: Lsn,
     /// The last truncation that removed data.
     pub(super) truncation_lsn: Lsn,
+    /// The change up to which a sync of this file has committed its metadata.
+    pub(super) committed: Lsn,
+    /// Whether the file had dirty data while the device was failing, and has not been synced since.
+    pub(super) may_have_failed: bool,
     /// The nodes that made the changes that are not durable.
     pub(super) writers: BTreeSet<usize>,
 }
@@ -60,6 +64,8 @@ impl FileState {
             inode_lsn: 0,
             layout_lsn: 0,
             truncation_lsn: 0,
+            committed: 0,
+            may_have_failed: false,
             writers: BTreeSet::new(),
         };
         file.observe_len(len);
@@ -92,6 +98,7 @@ impl FileState {
             .remove(len.next_multiple_of(BLOCK_BYTES)..u64::MAX);
         self.blocks.clear();
         self.block_bytes = 0;
+        self.may_have_failed = false;
         self.truncation_lsn = 0;
     }
 
@@ -149,15 +156,7 @@ impl FileState {
                 self.reserved.insert(whole_blocks(range));
                 self.lengths.raise(lsn, range.end, range.end);
             }
-            Change::SetLen(new_len) => {
-                if *new_len <= len {
-                    self.remove(lsn, *new_len..u64::MAX, Update::Trim, read);
-                }
-                if *new_len < len {
-                    self.truncation_lsn = lsn;
-                }
-                self.lengths.set(lsn, *new_len);
-            }
+            Change::SetLen(new_len) => self.set_len(lsn, *new_len, read),
             // A hole never reaches beyond the last block of the file, and can remove all of that.
             Change::PunchHole(range) if range.start >= len => {}
             Change::PunchHole(range) => {
@@ -176,7 +175,17 @@ impl FileState {
         let len = self.lengths.current().visible;
         for offset in whole_blocks(range).step_by(BLOCK_BYTES as usize) {
             if !self.written.contains(&offset) {
-                self.push(offset, lsn, Update::Fill, Contents::Prefix(0));
+                // A supposed hole has data if the tracer has missed a store.
+                let contents = if offset < len {
+                    copy_block(offset, read)
+                } else {
+                    Contents::Prefix(0)
+                };
+                let update = match contents {
+                    Contents::Prefix(_) => Update::Fill,
+                    Contents::Copy(_) => Update::Overwrite,
+                };
+                self.push(offset, lsn, update, contents);
             } else if range.start >= len {
                 let used_bytes = len.saturating_sub(offset) as usize;
                 self.push(offset, lsn, Update::Extend, Contents::Prefix(used_bytes));
@@ -193,6 +202,26 @@ impl FileState {
 
         self.written.insert(whole_blocks(range));
         self.lengths.raise(lsn, range.end, 0);
+    }
+
+    fn set_len(&mut self, lsn: Lsn, new_len: u64, read: ReadBlock<'_>) {
+        let len = self.lengths.current().visible;
+        if new_len <= len {
+            self.remove(lsn, new_len..u64::MAX, Update::Trim, read);
+        } else if self.written.contains(&len) {
+            // ext4 zeroes the rest of the last block, which makes it dirty.
+            self.push(
+                block_start(len),
+                lsn,
+                Update::Extend,
+                Contents::Prefix((len % BLOCK_BYTES) as usize),
+            );
+        }
+
+        if new_len < len {
+            self.truncation_lsn = lsn;
+        }
+        self.lengths.set(lsn, new_len);
     }
 
     /// Frees the blocks within `range`, and zeroes the rest of it as a `partial` update.
@@ -224,13 +253,19 @@ impl FileState {
     }
 
     /// Calls `update` on the blocks in `range`, and forgets those that become durable.
-    fn update_blocks(&mut self, range: &Range<u64>, update: impl Fn(&mut Block)) {
-        let durable = self.blocks.extract_if(whole_blocks(range), |_, block| {
-            self.block_bytes -= block.memory_bytes;
-            update(block);
-            self.block_bytes += block.memory_bytes;
-            block.memory_bytes == 0
-        });
+    pub(super) fn update_blocks(
+        &mut self,
+        range: &Range<u64>,
+        mut update: impl FnMut(u64, &mut Block),
+    ) {
+        let durable = self
+            .blocks
+            .extract_if(whole_blocks(range), |&offset, block| {
+                self.block_bytes -= block.memory_bytes;
+                update(offset, block);
+                self.block_bytes += block.memory_bytes;
+                block.memory_bytes == 0
+            });
         durable.for_each(drop);
     }
 
@@ -258,7 +293,7 @@ impl FileState {
         is_ordered: bool,
     ) {
         self.allocate_blocks(range, newest, lsn);
-        self.update_blocks(range, |block| {
+        self.update_blocks(range, |_, block| {
             block.start_writeback(newest, lsn, is_ordered)
         });
         self.ordered.push_back((lsn, range.clone()));
@@ -267,7 +302,7 @@ impl FileState {
     /// Records a writeback of `range` that the device fails. The file still grows, by zeros.
     pub(super) fn fail_writeback(&mut self, range: &Range<u64>, lsn: Lsn) {
         self.allocate_blocks(range, lsn, lsn);
-        self.update_blocks(range, Block::fail_writeback);
+        self.update_blocks(range, |_, block| block.fail_writeback());
     }
 
     /// Adds the blocks and the length that a writeback needs to the journal.
@@ -290,22 +325,24 @@ impl FileState {
 
     /// Completes the writeback of the changes to `range` up to `newest`.
     pub(super) fn finish_writeback(&mut self, range: &Range<u64>, newest: Lsn) {
-        self.update_blocks(range, |block| block.finish_writeback(newest));
+        self.update_blocks(range, |_, block| block.finish_writeback(newest));
     }
 
     /// Makes the changes up to `newest` durable at once, as the journal entry `lsn`.
     pub(super) fn write_through(&mut self, newest: Lsn, lsn: Lsn) {
         self.start_writeback(&WHOLE_FILE, newest, lsn, false);
         self.finish_writeback(&WHOLE_FILE, newest);
+        self.may_have_failed = false;
         self.commit(lsn);
     }
 
     /// Makes the file's entries in the journal durable, up to `committed`.
     pub(super) fn commit(&mut self, committed: Lsn) {
         while let Some((_, range)) = self.ordered.pop_front_if(|(lsn, _)| *lsn <= committed) {
-            self.update_blocks(&range, |block| block.commit(committed));
+            self.update_blocks(&range, |_, block| block.commit(committed));
         }
         self.lengths.commit(committed);
+        self.committed = self.committed.max(committed);
         if self.truncation_lsn <= committed {
             self.truncation_lsn = 0;
         }

@@ -69,14 +69,21 @@ impl<C> Disk<C> {
             .saturating_add(freed_blocks * BLOCK_BYTES);
     }
 
-    /// Records a write of `range` on a full disk, which may have failed. ext4 then delays neither
-    /// the allocation of blocks nor the new length until the data is written.
-    pub(crate) fn on_write_while_full(&mut self, id: FileId, range: &Range<u64>) {
+    /// Records a write of `range` on a full disk, which may have failed. ext4 then usually delays
+    /// neither the allocation of blocks nor the new length until the data is written.
+    pub(crate) fn on_write_while_full(
+        &mut self,
+        id: FileId,
+        range: &Range<u64>,
+        random: &mut Entropy,
+    ) {
         self.journal(id, |file, lsn| {
             file.inode_lsn = lsn;
-            file.lengths.raise(lsn, 0, range.end);
-            file.reserved
-                .extend(file.written_parts(&whole_blocks(range)));
+            if random.below(4) > 0 {
+                file.lengths.raise(lsn, 0, range.end);
+                file.reserved
+                    .extend(file.written_parts(&whole_blocks(range)));
+            }
         });
     }
 }

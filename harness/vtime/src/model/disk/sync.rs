@@ -2,8 +2,10 @@
 
 use std::ops::Range;
 
+use bytes::Bytes;
 use hardware::FileSystem;
 
+use super::block::{BLOCK_BYTES, Block};
 use super::file::FileState;
 use super::{Disk, FileId, Lsn, WHOLE_FILE};
 use crate::command::TimeNs;
@@ -118,6 +120,41 @@ impl<C> Disk<C> {
         if let SyncScope::File { id, range, .. } = scope {
             self.journal(*id, |file, lsn| file.fail_writeback(range, lsn));
         }
+    }
+
+    /// Records that the device has stopped failing. It may have failed any background writeback.
+    pub(crate) fn on_device_repaired(&mut self) {
+        for file in self.files.values_mut() {
+            file.may_have_failed |= file.is_dirty(&WHOLE_FILE);
+        }
+    }
+
+    /// Decides whether a sync reports the failure of an earlier background writeback.
+    pub(crate) fn sample_late_failure(&mut self, scope: &SyncScope, random: &mut Entropy) -> bool {
+        let SyncScope::File { id, .. } = scope else {
+            return false;
+        };
+        let may_have_failed = self.update(*id, |file| std::mem::take(&mut file.may_have_failed));
+        may_have_failed == Some(true) && random.below(4) == 0
+    }
+
+    /// Drops the data of failed syncs in `range` of a file that is `len` bytes long. Returns the
+    /// writes that restore the contents of the disk.
+    pub(crate) fn evict_failed(
+        &mut self,
+        id: FileId,
+        len: u64,
+        range: &Range<u64>,
+    ) -> Vec<(u64, Bytes)> {
+        let mut writes = Vec::new();
+        let evict = |offset: u64, block: &mut Block| {
+            let used_bytes = len.saturating_sub(offset).min(BLOCK_BYTES) as usize;
+            for (start, bytes) in block.evict_failed(used_bytes) {
+                writes.push((offset + start as u64, bytes));
+            }
+        };
+        self.update(id, |file| file.update_blocks(range, evict));
+        writes
     }
 
     /// Starts to write `range` of a file. New data becomes durable with the next commit.

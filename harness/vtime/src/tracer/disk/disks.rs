@@ -28,6 +28,8 @@ pub(crate) struct Disks {
 struct NodeState {
     /// The active faults by ID.
     faults: BTreeMap<usize, ActiveFault>,
+    /// The last fault that has stopped failing syncs, with its ID.
+    last_sync_fault: Option<(usize, DiskFault)>,
     /// The effects of faults that have not been reported yet.
     hits: Vec<DiskHit>,
     /// The completion times of the syncs that have not been reported yet.
@@ -104,8 +106,22 @@ impl Disks {
         self.nodes[node].faults.insert(id, active);
     }
 
-    pub(crate) fn end_fault(&mut self, node: usize, id: usize) {
-        self.nodes[node].faults.remove(&id);
+    /// Ends a fault, and returns whether it has made syncs fail.
+    pub(crate) fn end_fault(&mut self, node: usize, id: usize) -> bool {
+        let state = &mut self.nodes[node];
+        match state.faults.remove(&id) {
+            Some(ended) if ended.fault.mode == DiskMode::Sync => {
+                state.last_sync_fault = Some((id, ended.fault));
+                true
+            }
+            _ => false,
+        }
+    }
+
+    /// Describes a late effect of the last fault that made syncs fail, if it applied to `path`.
+    pub(crate) fn late_hit(&self, node: usize, path: &Path) -> Option<DiskHit> {
+        let (id, fault) = self.nodes[node].last_sync_fault.as_ref()?;
+        fault.selects(path).then(|| fault.hit(*id, path, false))
     }
 
     /// Returns the ID and the mode of the oldest active fault on `path` whose mode `matches`.
@@ -155,6 +171,16 @@ impl Disks {
     /// Makes the next sync through a descriptor fail.
     pub(crate) fn defer_error(&mut self, node: usize, descriptor: Descriptor, hit: DiskHit) {
         self.nodes[node].unreported_errors.insert(descriptor, hit);
+    }
+
+    pub(crate) fn retain_deferred_errors(
+        &mut self,
+        node: usize,
+        keep: impl Fn(&Descriptor) -> bool,
+    ) {
+        self.nodes[node]
+            .unreported_errors
+            .retain(|descriptor, _| keep(descriptor));
     }
 
     pub(crate) fn take_deferred_error(

@@ -84,11 +84,7 @@ impl RemovedEntry {
             )?;
             return Ok(None);
         }
-        self.copy_to(root, path)
-    }
 
-    /// Like [`Self::restore`], but always copies a file.
-    pub(crate) fn copy_to(&self, root: &Dir, path: &Path) -> io::Result<Option<(FileId, FileId)>> {
         match self {
             Self::File(id, original) => {
                 let copy = root
@@ -264,7 +260,7 @@ fn remove_tree(parent: &Dir, path: &Path, depth: usize) -> io::Result<()> {
 }
 
 /// Copies the contents of a file without filling its holes.
-fn copy_sparse(from: &File, to: &File) -> io::Result<()> {
+pub(crate) fn copy_sparse(from: &File, to: &File) -> io::Result<()> {
     let mut result = Ok(());
     for_each_block(from, WHOLE_FILE, |offset, block| {
         if result.is_ok() {

@@ -75,8 +75,10 @@ pub(crate) struct TrackedDisk {
     mapped: Vec<MappedFile>,
     /// The files that nodes have written, with those nodes. Only they can be corrupted.
     written: BTreeSet<(PathBuf, usize)>,
-    /// The files that have been synced, or changed by anything but an append.
+    /// The files that have been synced, or changed by anything but appending and emptying.
     data_files: BTreeSet<FileId>,
+    /// The paths that programs have looked for.
+    looked_up: BTreeSet<PathBuf>,
     /// The changes since the last power loss that the next one cannot undo.
     blind_spots: BTreeSet<BlindSpot>,
     /// The unreported lines about the file operations of each node.
@@ -94,6 +96,7 @@ impl TrackedDisk {
             mapped: Vec::new(),
             written: BTreeSet::new(),
             data_files: BTreeSet::new(),
+            looked_up: BTreeSet::new(),
             blind_spots: BTreeSet::new(),
             logs: BTreeMap::new(),
             random,
@@ -168,7 +171,7 @@ impl TrackedDisk {
         let Inode { id, len } = file.inode();
         self.written.insert((file.path.clone(), node));
         let is_append = matches!(change, Change::Write(range) if range.start == len);
-        if !is_append {
+        if !is_append && *change != Change::SetLen(0) {
             self.data_files.insert(id);
         }
 
@@ -234,6 +237,10 @@ impl TrackedDisk {
             has_filled_hole |= std::mem::take(&mut file.has_filled_hole);
         }
         has_filled_hole
+    }
+
+    pub(crate) fn is_mapped(&self, id: FileId) -> bool {
+        self.mapped.iter().any(|file| file.id == id)
     }
 
     /// Returns the scope of a sync of the directory at `path`.

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{File, Metadata};
 use std::io;
+use std::ops::Range;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
@@ -10,8 +11,8 @@ use hardware::LostChange;
 use walkdir::WalkDir;
 
 use super::entries::{EntryChange, open_for_edit, open_root};
-use super::{BlindSpot, TrackedDisk};
-use crate::model::disk::{PowerLoss, Rollback, SyncScope};
+use super::{BlindSpot, OpenFile, TrackedDisk};
+use crate::model::disk::{Inode, PowerLoss, Rollback, SyncScope};
 
 /// The result of a power loss.
 pub(crate) struct Recovery {
@@ -43,6 +44,25 @@ impl TrackedDisk {
             blind_spots: std::mem::take(&mut self.blind_spots),
             error,
         }
+    }
+
+    /// Makes `range` of a file show what is on the disk, where a sync has failed.
+    pub(crate) fn evict(&mut self, file: &OpenFile, range: &Range<u64>) -> io::Result<()> {
+        let Inode { id, len } = file.inode();
+        let writes = self.model.evict_failed(id, len, range);
+        if !writes.is_empty() {
+            let editable = open_for_edit(&open_root(&self.root)?, &file.path)?;
+            rewrite(
+                &editable,
+                &file.metadata,
+                &Rollback {
+                    len,
+                    writes,
+                    undoes_truncation: false,
+                },
+            )?;
+        }
+        Ok(())
     }
 
     /// Undoes directory changes and then file contents, and appends them to `lost`.

@@ -12,7 +12,16 @@ pub(crate) const SAMPLE_BYTES: usize = 1024;
 /// The first byte of the codes that color a message.
 const ESCAPE: u8 = 0x1b;
 
+/// Limit on the remembered lookups.
+const MAX_LOOKUPS: usize = 1000;
+
 impl TrackedDisk {
+    pub(crate) fn record_lookup(&mut self, path: PathBuf) {
+        if self.looked_up.len() < MAX_LOOKUPS {
+            self.looked_up.insert(path);
+        }
+    }
+
     /// Returns whether programs have only appended text to the file at `path`, and have neither
     /// synced it nor opened it for reading. `sample` is a part of its contents, and `read_paths`
     /// are the absolute paths that programs have tried to read.
@@ -23,9 +32,10 @@ impl TrackedDisk {
         sample: &[u8],
         read_paths: &BTreeSet<PathBuf>,
     ) -> bool {
-        // A new file has had no chance to be synced or read.
-        let has_history = inode.len > 0 || has_log_name(path);
-        has_history
+        // A new file has had no chance to be synced, and a program that looks for a file
+        // would read it.
+        let is_candidate = has_log_name(path) || (inode.len > 0 && !self.looked_up.contains(path));
+        is_candidate
             && is_text(sample)
             && !self.data_files.contains(&inode.id)
             && !read_paths.contains(&self.root.join(path))

@@ -4,7 +4,7 @@
 use super::disk::{self, DiskEffect, Outcome, SyncCall, WriteCall};
 use super::fd_probe::eventfd_info;
 use super::unsupported::record_refusal;
-use super::{Syscall, SyscallAction, fail_with, injected_io, succeed_if};
+use super::{MaskArg, Syscall, SyscallAction, fail_with, injected_io, succeed_if};
 use crate::command::TimeNs;
 use crate::image::page;
 use crate::model::aio::Request;
@@ -16,6 +16,9 @@ use crate::tracer::state::{ProcessId, TimerKey, WaitReason};
 
 /// The least time that a request takes.
 const LATENCY_NS: TimeNs = 100_000;
+
+/// The number of bytes after which `io_submit` takes no more requests, so that limits get checked.
+const MAX_BATCH_BYTES: u64 = 256 << 20;
 
 /// The ID of the first context. Libraries look for the kernel's ring buffer at that address, and
 /// make system calls if they find other data.
@@ -113,10 +116,15 @@ pub(super) fn io_submit(world: &mut World, call: &Syscall) -> SyscallAction {
     if count < 0 {
         return fail_with(libc::EINVAL);
     }
+    let mut total_bytes = 0;
     for index in 0..count {
+        if total_bytes >= MAX_BATCH_BYTES {
+            return SyscallAction::Return(index);
+        }
+
         let entry = call.args[2].wrapping_add(8 * index.cast_unsigned());
         match submit(world, call, entry) {
-            Ok(()) => {}
+            Ok(bytes) => total_bytes += bytes,
             Err(errno) if index == 0 => return fail_with(errno),
             Err(_) => return SyscallAction::Return(index),
         }
@@ -124,8 +132,9 @@ pub(super) fn io_submit(world: &mut World, call: &Syscall) -> SyscallAction {
     SyscallAction::Return(count)
 }
 
-/// Executes the request to which `entry` points, and schedules its completion. Fails with an errno.
-fn submit(world: &mut World, call: &Syscall, entry: u64) -> Result<(), i32> {
+/// Executes the request to which `entry` points, and schedules its completion. Returns the number of
+/// bytes that it has moved, or an errno.
+fn submit(world: &mut World, call: &Syscall, entry: u64) -> Result<u64, i32> {
     let context = context_id(call);
     let process = world.thread(call.thread).process;
     if world
@@ -169,7 +178,7 @@ fn submit(world: &mut World, call: &Syscall, entry: u64) -> Result<(), i32> {
     let end_ns = disk_end_ns.unwrap_or(state.event_time_ns() + LATENCY_NS);
     state.aio.submit(request, end_ns);
     set_timer(world, process, 0);
-    Ok(())
+    Ok(result.max(0).cast_unsigned())
 }
 
 /// Runs the equivalent system call. Returns its result, and the end of any sync.
@@ -284,6 +293,20 @@ fn notify(world: &mut World, id: ProcessId, fd: i32) -> bool {
 
 /// Emulates `io_getevents` and `io_pgetevents`.
 pub(super) fn io_getevents(world: &mut World, call: &Syscall) -> SyscallAction {
+    let has_mask = call.number != libc::SYS_io_getevents
+        && MaskArg::Indirect(5)
+            .read(world.thread(call.thread))
+            .is_some();
+    if has_mask {
+        record_refusal(
+            world,
+            call.thread,
+            "io_pgetevents with a signal mask",
+            libc::ENOSYS,
+        );
+        return fail_with(libc::ENOSYS);
+    }
+
     if let Some(result) = try_reap(world, call) {
         if result == 0 {
             world.charge_empty_poll(call.thread);

@@ -171,14 +171,15 @@ impl FdProbe {
     }
 }
 
-/// Charges virtual time when a thread repeatedly looks up the same path, so that polling for a
-/// file advances the clock.
-pub(super) fn charge_repeated_lookup(world: &mut World, call: &Syscall) {
+/// Records the lookup of a path. Charges virtual time for a repeated one, so that polling for a file
+/// advances the clock.
+pub(super) fn on_lookup(world: &mut World, call: &Syscall) {
     // With an empty path, the call refers to a descriptor.
     let Some(path) = call.path.as_ref().filter(|path| !path.is_empty()) else {
         return;
     };
 
+    super::disk::record_lookup(world, call);
     let is_repeated = world.thread_mut(call.thread).burst.record_lookup(path);
     if is_repeated {
         world.charge_empty_poll(call.thread);

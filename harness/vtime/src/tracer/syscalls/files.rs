@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use super::disk::{self, DiskEffect};
-use super::fd_probe::charge_repeated_lookup;
+use super::fd_probe::on_lookup;
 use super::{Syscall, SyscallAction, fifos, host, metadata, paths, procfs};
 use crate::image::page::PATH_ADDRESSES;
 use crate::model::addresses::resolver_file;
@@ -18,7 +18,7 @@ use crate::tracer::state::{Fixups, Node};
 /// Handles `open` and `openat`.
 pub(super) fn open(world: &mut World, call: &Syscall) -> SyscallAction {
     if call.open_flags() & libc::O_ACCMODE == libc::O_RDONLY {
-        charge_repeated_lookup(world, call);
+        on_lookup(world, call);
     }
     if replaceable_path(world, call).is_none() {
         return SyscallAction::PassThrough;
@@ -59,7 +59,7 @@ pub(super) fn readlink(world: &mut World, call: &Syscall) -> SyscallAction {
 
 /// Handles `access` and its variants.
 pub(super) fn access(world: &mut World, call: &Syscall) -> SyscallAction {
-    charge_repeated_lookup(world, call);
+    on_lookup(world, call);
     SyscallAction::PassThrough
 }
 

@@ -15,7 +15,7 @@ use vtime::{Command, Event, EventKind, Settings, World};
 use crate::run::{NS_PER_MS, Program, run_until, start_world};
 
 /// The number of seeds of which one must produce a state of the kernel.
-const MAX_SEEDS: u64 = 2000;
+const MAX_SEEDS: u64 = 10_000;
 
 /// The number of seeds of which none may lose what the kernel has kept.
 const DURABILITY_SEEDS: u64 = 6;

@@ -50,7 +50,10 @@ impl Target {
                 .disks
                 .find_fault(self.node, &self.file.path, |mode| mode == wanted)
         };
-        if let Some((fault, _)) = find(DiskMode::Write) {
+        // A direct write reaches the failing device at once, and leaves nothing in the page cache.
+        let is_direct = self.info.flags & libc::O_DIRECT != 0 && range.is_some();
+        let device_fault = find(DiskMode::Sync).filter(|_| is_direct);
+        if let Some((fault, _)) = find(DiskMode::Write).or(device_fault) {
             return Some(Obstacle {
                 fault,
                 errno: Errno::EIO,
@@ -170,10 +173,9 @@ pub(super) fn write(world: &mut World, call: &Syscall, write: WriteCall) -> Opti
     let requested = range.clone();
     let result = target.write(world, call, write, &mut range);
     if world.disks.is_full(target.node) {
-        world
-            .disk(target.node)
-            .model
-            .on_write_while_full(id, &requested);
+        let disk = world.disk(target.node);
+        disk.model
+            .on_write_while_full(id, &requested, &mut disk.random);
     }
     let args = match result {
         Ok(args) => Some(args),
@@ -245,5 +247,19 @@ pub(super) fn map(world: &mut World, call: &Syscall) -> Option<Outcome> {
     let disk = world.disk(node);
     disk.before_mmap(node, &file, reader);
     disk.log(node, format_args!("mmap {:?} for writing", file.path));
+    None
+}
+
+/// Handles `fadvise64`, which can evict the pages of a failed sync.
+pub(super) fn advise(world: &mut World, call: &Syscall) -> Option<Outcome> {
+    if call.int_arg(3) != libc::POSIX_FADV_DONTNEED {
+        return None;
+    }
+    let file = find_file(world, call, call.int_arg(0))?;
+    let range = file_range(call.args[1], call.args[2]).unwrap_or(call.args[1]..u64::MAX);
+    let result = world
+        .disk(world.node_index(call.thread))
+        .evict(&file, &range);
+    world.failures.check_resources(result);
     None
 }

@@ -31,6 +31,7 @@ pub(super) enum DiskEffect {
     Truncate,
     Allocate,
     Map,
+    Advise,
     Sync(SyncCall),
 }
 
@@ -77,12 +78,38 @@ pub(super) fn observe(world: &mut World, call: &Syscall, effect: DiskEffect) -> 
         return None;
     }
     match effect {
-        DiskEffect::Name(change) => names::observe(world, call, change),
+        DiskEffect::Name(change) => {
+            notice_closed_files(world, call);
+            names::observe(world, call, change)
+        }
         DiskEffect::Write(write) => contents::write(world, call, write),
         DiskEffect::Truncate => contents::truncate(world, call),
         DiskEffect::Allocate => contents::allocate(world, call),
         DiskEffect::Map => contents::map(world, call),
+        DiskEffect::Advise => contents::advise(world, call),
         DiskEffect::Sync(sync) => sync::observe(world, call, sync),
+    }
+}
+
+/// Forgets the descriptors that have been closed, before `open` can reuse their numbers.
+fn notice_closed_files(world: &mut World, call: &Syscall) {
+    let node = world.node_index(call.thread);
+    let process = world.thread(call.thread).process;
+    world.disk(node).notice_closed_files();
+    world.disks.retain_deferred_errors(node, |descriptor| {
+        descriptor.process != process || call.fd_link(descriptor.fd).is_symlink()
+    });
+}
+
+/// Records that a program has asked whether a file exists.
+pub(super) fn record_lookup(world: &mut World, call: &Syscall) {
+    if world.settings.disks.is_some()
+        && let Some(absolute) = call.absolute_path()
+        && let Some(path) = path_on_disk(world, call, &absolute)
+    {
+        world
+            .disk(world.node_index(call.thread))
+            .record_lookup(path);
     }
 }
 

@@ -41,9 +41,6 @@ pub(crate) enum NameChange {
 
 /// Records the change that the call requests, if it affects the node's disk.
 pub(super) fn observe(world: &mut World, call: &Syscall, change: NameChange) -> Option<Outcome> {
-    world
-        .disk(world.node_index(call.thread))
-        .notice_closed_files();
     let paths = call.path_args;
     let mut request = Request { world, call };
     match change {

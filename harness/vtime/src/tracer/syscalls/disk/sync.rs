@@ -226,39 +226,62 @@ pub(super) fn sync(
 
 /// Applies any fault to a sync, and returns whether the sync fails.
 fn inject_failure(world: &mut World, call: &Syscall, request: &SyncRequest) -> bool {
-    let node = world.node_index(call.thread);
-    let fault = world
-        .disks
-        .find_fault(node, &request.path, |mode| mode == DiskMode::Sync);
-    let disk = world.disk(node);
     // `sync` has no way to report an error.
-    let can_fail = fault.is_some() && call.number != libc::SYS_sync;
-    let mut has_failed = can_fail && disk.model.sample_failure(&request.scope, &mut disk.random);
-    if let Some((fault, _)) = fault
-        && has_failed
-    {
-        disk.model.fail_sync(&request.scope);
-        let hit = world.disks.hit(node, fault, &request.path, false);
-        if let SyncScope::File { id, .. } = request.scope {
-            defer_errors(world, node, id, &hit);
+    if call.number == libc::SYS_sync {
+        return false;
+    }
+    let node = world.node_index(call.thread);
+    let failure = sample_failure(world, node, request);
+    let SyncScope::File { id: file, .. } = request.scope else {
+        return failure.is_some();
+    };
+
+    if let Some(hit) = &failure {
+        defer_errors(world, node, file, hit);
+        // The tracer would not notice if the program stored the same bytes again.
+        if world.disk(node).is_mapped(file) {
+            let reason = "a failed sync does not lose the data of a mapped file";
+            world.diagnostics.record_blind_spot(node, reason);
+        } else {
+            world.disk(node).model.fail_sync(&request.scope);
         }
     }
 
-    if let SyncScope::File { id: file, .. } = request.scope
-        && let Some(fd) = request.fd
-    {
-        let process = world.thread(call.thread).process;
-        let deferred = world
+    let process = world.thread(call.thread).process;
+    let deferred = request.fd.and_then(|fd| {
+        world
             .disks
-            .take_deferred_error(node, Descriptor { process, fd, file });
-        if let Some(hit) = deferred
-            && !has_failed
-        {
-            world.disks.report(node, hit);
-            has_failed = true;
-        }
+            .take_deferred_error(node, Descriptor { process, fd, file })
+    });
+    if let Some(hit) = deferred
+        && failure.is_none()
+    {
+        world.disks.report(node, hit);
+        return true;
     }
-    has_failed
+    failure.is_some()
+}
+
+/// Decides whether the device fails the data of a sync, and reports that.
+fn sample_failure(world: &mut World, node: usize, request: &SyncRequest) -> Option<DiskHit> {
+    let SyncRequest { scope, path, .. } = request;
+    if let Some((fault, _)) = world
+        .disks
+        .find_fault(node, path, |mode| mode == DiskMode::Sync)
+    {
+        let disk = world.disk(node);
+        let has_failed = disk.model.sample_failure(scope, &mut disk.random);
+        return has_failed.then(|| world.disks.hit(node, fault, path, false));
+    }
+
+    let hit = world.disks.late_hit(node, path)?;
+    let disk = world.disk(node);
+    let has_failed = disk.model.sample_late_failure(scope, &mut disk.random);
+    if !has_failed {
+        return None;
+    }
+    world.disks.report(node, hit.clone());
+    Some(hit)
 }
 
 /// Makes each descriptor that a node has for a file report one error, as Linux does since 4.13.

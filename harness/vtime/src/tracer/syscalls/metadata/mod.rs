@@ -148,7 +148,7 @@ impl StatCall {
 /// call and the result is rewritten on system call exit.
 pub(super) fn handle(world: &mut World, call: &Syscall, stat: StatCall) -> SyscallAction {
     if stat != StatCall::Statfs {
-        fd_probe::charge_repeated_lookup(world, call);
+        fd_probe::on_lookup(world, call);
     }
     if let Some(action) = emulate_stat(world, call, stat) {
         return action;

@@ -15,7 +15,7 @@ pub(super) static CLASSES: &[Class] = &[
     // Deterministic as they are. The tracer reports one that blocks.
     Class {
         shortcuts: &[],
-        names: "arch_prctl brk dup2 epoll_create epoll_create1 eventfd eventfd2 fadvise64 \
+        names: "arch_prctl brk dup2 epoll_create epoll_create1 eventfd eventfd2 \
             fchdir fchmod fgetxattr flistxattr fremovexattr fsetxattr get_thread_area \
             getrlimit inotify_init inotify_init1 inotify_rm_watch landlock_add_rule \
             landlock_create_ruleset landlock_restrict_self madvise membarrier memfd_create \

@@ -307,6 +307,7 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
     Row::allow(libc::SYS_copy_file_range)
         .on_disk(Write(WriteCall::Splice))
         .switch_point(),
+    Row::allow(Sysno::fadvise64 as i64).on_disk(DiskEffect::Advise),
     // Syncs flush nothing. The page cache survives a killed process, so programs cannot see the
     // difference, and disk latency is nondeterministic.
     Row::skip(libc::SYS_fsync)
@@ -364,9 +365,7 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
     Row::trap(libc::SYS_io_destroy, aio::io_destroy),
     Row::trap(libc::SYS_io_submit, aio::io_submit),
     Row::trap(libc::SYS_io_getevents, aio::io_getevents).waits(Wait::Completions),
-    Row::trap(SYS_IO_PGETEVENTS, aio::io_getevents)
-        .waits(Wait::Completions)
-        .signal_mask(MaskArg::Indirect(5)),
+    Row::trap(SYS_IO_PGETEVENTS, aio::io_getevents).waits(Wait::Completions),
     // Linux cannot cancel a request for a regular file.
     Row::trap(libc::SYS_io_cancel, |_, _| fail_with(libc::EINVAL)),
 ];
