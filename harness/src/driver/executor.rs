@@ -50,7 +50,8 @@ pub(super) trait NodeBackend {
         Vec::new()
     }
 
-    /// Empties the page cache of a killed node, and returns the changes that failed syncs have lost.
+    /// Empties the page cache of a killed node, and returns the changes that failed syncs have
+    /// lost.
     fn remount(&mut self, _node: usize) -> Vec<LostChange> {
         Vec::new()
     }

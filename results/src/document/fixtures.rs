@@ -240,6 +240,7 @@ fn evidence() -> Evidence {
         ..add.clone()
     };
     Evidence {
+        setup: None,
         stacks: None,
         switches: None,
         traffic: None,

@@ -42,8 +42,8 @@ impl FileView {
         self.created_at_ns - TIMESTAMP_LAG_NS
     }
 
-    /// Records that a file has been given a virtual time. If the run's date is not in the past, that
-    /// would look like a change.
+    /// Records that a file has been given a virtual time. If the run's date is not in the past,
+    /// that would look like a change.
     pub(super) fn record_explicit_time(&mut self, time_ns: i128) {
         if time_ns >= self.earliest_timestamp_ns() {
             self.table.explicit_times_ns.insert(time_ns);

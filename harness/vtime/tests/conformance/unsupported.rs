@@ -88,7 +88,7 @@ fn pi_futex_fails_and_is_reported() {
     assert_eq!(output.stdout(0), "ENOSYS\n");
     insta::assert_snapshot!(
         output.diagnostics.join("\n"),
-        @"used futex operation 6, which virtual time does not support"
+        @"got ENOSYS for futex operation 6, which needs --time real --sandbox off"
     );
 }
 

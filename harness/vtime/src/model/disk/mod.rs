@@ -1,9 +1,9 @@
 //! A journaling file system, as far as a power loss or a failing device can reveal it.
 //!
-//! Names, lengths and the placement of blocks are metadata, which reaches the disk in order, through
-//! the journal. The contents of blocks reach it in any order. The model keeps the earlier states of
-//! both until they can no longer be on the disk. `tests/conformance/kernel` compares it with ext4.
-//! See also `docs/decisions/power-loss-follows-ext4.md`.
+//! Names, lengths and the placement of blocks are metadata, which reaches the disk in order,
+//! through the journal. The contents of blocks reach it in any order. The model keeps the earlier
+//! states of both until they can no longer be on the disk. `tests/conformance/kernel` compares it
+//! with ext4. See also `docs/decisions/power-loss-follows-ext4.md`.
 //!
 //! - `block`, `length`, `file`: the earlier states of a file, and its space.
 //! - `space`: a full disk.

@@ -63,8 +63,8 @@ impl<C> Disk<C> {
         !has_data && !has_commit
     }
 
-    /// Decides whether a sync of `scope` fails while the device does. After one failure, a retry has
-    /// nothing to write, and usually succeeds.
+    /// Decides whether a sync of `scope` fails while the device does. After one failure, a retry
+    /// has nothing to write, and usually succeeds.
     pub(crate) fn sample_failure(&self, scope: &SyncScope, random: &mut Entropy) -> bool {
         let SyncScope::File { id, range, .. } = scope else {
             return !self.is_clean(scope);

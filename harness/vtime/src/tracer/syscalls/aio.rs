@@ -132,8 +132,8 @@ pub(super) fn io_submit(world: &mut World, call: &Syscall) -> SyscallAction {
     SyscallAction::Return(count)
 }
 
-/// Executes the request to which `entry` points, and schedules its completion. Returns the number of
-/// bytes that it has moved, or an errno.
+/// Executes the request to which `entry` points, and schedules its completion. Returns the number
+/// of bytes that it has moved, or an errno.
 fn submit(world: &mut World, call: &Syscall, entry: u64) -> Result<u64, i32> {
     let context = context_id(call);
     let process = world.thread(call.thread).process;

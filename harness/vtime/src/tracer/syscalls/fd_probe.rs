@@ -171,8 +171,8 @@ impl FdProbe {
     }
 }
 
-/// Records the lookup of a path. Charges virtual time for a repeated one, so that polling for a file
-/// advances the clock.
+/// Records the lookup of a path. Charges virtual time for a repeated one, so that polling for a
+/// file advances the clock.
 pub(super) fn on_lookup(world: &mut World, call: &Syscall) {
     // With an empty path, the call refers to a descriptor.
     let Some(path) = call.path.as_ref().filter(|path| !path.is_empty()) else {

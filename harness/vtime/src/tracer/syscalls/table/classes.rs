@@ -57,8 +57,9 @@ pub(super) static CLASSES: &[Class] = &[
         shortcuts: &[Shortcut::fail(Always, libc::ENOSYS)],
         names: "clone3 rseq",
     },
-    // Unsupported. io_uring runs work on kernel threads that the tracer cannot schedule. A program's
-    // own seccomp filter would outrank the tracer's. Most others reach beyond the process.
+    // Unsupported. io_uring runs work on kernel threads that the tracer cannot schedule. A
+    // program's own seccomp filter would outrank the tracer's. Most others reach beyond the
+    // process.
     Class {
         shortcuts: &[Shortcut::refuse(Always, libc::ENOSYS)],
         names: "add_key futimesat getdents io_uring_enter io_uring_register io_uring_setup \

@@ -1,5 +1,5 @@
-//! The commands of `fcntl`, `ioctl` and `prctl` that need no handler. `syscalls::commands` simulates
-//! some others, and reports the rest as unclassified.
+//! The commands of `fcntl`, `ioctl` and `prctl` that need no handler. `syscalls::commands`
+//! simulates some others, and reports the rest as unclassified.
 
 use super::row::Shortcut;
 use crate::tracer::syscalls::condition::Condition::{self, All, Any, AtLeast, Equals, Not, OneOf};
