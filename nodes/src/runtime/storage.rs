@@ -1,7 +1,7 @@
 //! Persistent storage: an append-only file of lines.
 
 use std::fs::{File, OpenOptions};
-use std::io;
+use std::io::{self, Write};
 use std::path::Path;
 
 /// The point at which a node syncs the records that it has appended.
@@ -30,7 +30,9 @@ pub(crate) fn open(path: &Path) -> io::Result<(Vec<u8>, Option<File>)> {
     };
     let file = open_or_create(path)?;
 
-    let complete_len = match storage.iter().rposition(|byte| *byte == b'\n') {
+    // Data that never reached the disk reads as zeros.
+    let intact = storage.split(|byte| *byte == 0).next().unwrap_or_default();
+    let complete_len = match intact.iter().rposition(|byte| *byte == b'\n') {
         Some(last_newline) => last_newline + 1,
         None => 0,
     };
@@ -38,6 +40,12 @@ pub(crate) fn open(path: &Path) -> io::Result<(Vec<u8>, Option<File>)> {
         file.set_len(complete_len as u64)?;
         storage.truncate(complete_len);
     }
+
+    // After a failed sync, some records are only in the page cache, and later syncs skip them.
+    OpenOptions::new()
+        .write(true)
+        .open(path)?
+        .write_all(&storage)?;
     Ok((storage, Some(file)))
 }
 

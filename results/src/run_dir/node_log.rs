@@ -28,13 +28,18 @@ pub struct OutputLine {
 }
 
 /// Merges the logs of the processes `ids` in order of time. They share `max_bytes` for each stream.
-pub(crate) fn read_output(dir: &RunDir, ids: &[String], max_bytes: u64) -> Vec<OutputLine> {
+pub(crate) fn read_output(
+    dir: &RunDir,
+    ids: &[String],
+    streams: &[&'static str],
+    max_bytes: u64,
+) -> Vec<OutputLine> {
     let mut lines = Vec::new();
     for id in ids {
         let process = Arc::from(id.as_str());
         let byte_share = max_bytes / ids.len() as u64;
         let line_share = MAX_TOTAL_LINES / ids.len();
-        for stream in ["disk", "stdout", "stderr"] {
+        for &stream in streams {
             let name = format!("{NODES_DIR}/{id}.{stream}.log");
             let log = read_timestamped_log(dir, &name, byte_share, line_share);
             lines.extend(log.into_iter().map(|(time_us, text)| OutputLine {

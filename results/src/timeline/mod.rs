@@ -104,7 +104,7 @@ impl Timeline {
     pub fn open(dir: &RunDir, ids: &[String]) -> Result<Self, RunDirError> {
         Ok(Self {
             events: EventReader::open(dir)?.peekable(),
-            output: read_output(dir, ids, MAX_LOG_BYTES).into(),
+            output: read_output(dir, ids, &["disk", "stdout", "stderr"], MAX_LOG_BYTES).into(),
             processes: BTreeMap::new(),
         })
     }

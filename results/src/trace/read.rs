@@ -105,7 +105,7 @@ impl Trace {
         }
         let mut trace = Self {
             blame: read_json(&dir.path().join(BLAME_FILE)).ok(),
-            logs: read_output(dir, &ids, MAX_TOTAL_LOG_BYTES),
+            logs: read_output(dir, &ids, &["stdout", "stderr"], MAX_TOTAL_LOG_BYTES),
             node_count: names.len(),
             names,
             ..Self::default()
