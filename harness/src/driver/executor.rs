@@ -268,7 +268,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
                     losses.push(Input::ChangesLost(node, changes));
                 }
                 Output::Remount(node) => {
-                    losses.push(Input::ChangesLost(node, self.backend.remount(node)))
+                    losses.push(Input::ChangesLost(node, self.backend.remount(node)));
                 }
                 Output::SyncDisks => self.backend.sync_disks(),
                 Output::SetDiskFault(node, id, fault) => {

@@ -3,19 +3,19 @@
 use crate::scenarios::composition::set_up;
 use crate::scenarios::coverage::{assert_unknown, run_set_server};
 
-/// Returns a server that stores each element twice, and executes `on_damage` if the copies differ
-/// or a call fails.
+/// Returns a server that fills a block with copies of each element, and executes `on_damage` if the
+/// copies differ or a call fails.
 fn server(on_damage: &str) -> String {
     format!(
         "
 log = os.open('log', os.O_CREAT | os.O_RDWR | os.O_APPEND)
 def words():
-    return memoryview(os.pread(log, 1 << 16, 0)).cast('q')
+    return memoryview(os.pread(log, 1 << 20, 0)).cast('q')
 if words()[::2] != words()[1::2]:
     {on_damage}
 def add(element):
     try:
-        os.write(log, element.to_bytes(8, 'little') * 2)
+        os.write(log, element.to_bytes(8, 'little') * 512)
         os.fsync(log)
     except OSError:
         {on_damage}

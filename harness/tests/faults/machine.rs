@@ -207,7 +207,7 @@ fn pdb_stops_in_a_thread_of_a_restarted_node() {
     env.assert_prints(
         "splitbrain debug --at 0.6 --node n0 < break.txt",
         0,
-        "(10)recover()",
+        "-> elements.clear()",
     );
 }
 

@@ -25,7 +25,13 @@ fn power_exposes_missing_syncs_that_kill_cannot() {
         ("--nemesis power,kill,pause --verify", "", "valid"),
         ("--nemesis kill", "file directory", "valid"),
         ("--nemesis power", "file directory", "invalid"),
-        ("--nemesis power", "file", "invalid"),
+        ("--nemesis power", "file", "valid"),
+        (
+            "--nemesis power --option file_system=strict",
+            "file",
+            "invalid",
+        ),
+        ("--nemesis power --option file_system=strict", "", "valid"),
         ("--nemesis power", "directory", "invalid"),
     ] {
         let run = test_ids(&env, &format!("{flags} --nemesis-interval 0.3"), omitted);

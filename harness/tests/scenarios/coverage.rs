@@ -143,14 +143,20 @@ fn power_loss_undoes_the_stores_that_no_msync_covers() {
 fn power_loss_that_cannot_undo_a_write_does_not_pass() {
     let Some(env) = set_up() else { return };
     let code = "
-os.write(os.open('log', os.O_CREAT | os.O_WRONLY | os.O_SYNC), b'')
+import mmap
+files = [os.open(str(name), os.O_CREAT | os.O_RDWR) for name in range(129)]
+for file in files:
+    os.ftruncate(file, 4096)
+maps = [mmap.mmap(file, 4096) for file in files]
+words = memoryview(maps[-1]).cast('q')
 def add(element):
-    print(element, file=open('log', 'a'))
-serve(add, lambda: map(int, open('log')))";
+    words[0] += 1
+    words[words[0]] = element
+serve(add, lambda: words[1 : words[0] + 1])";
 
     let verdict = run_set_server(&env, code, "nemesis = ['power']");
 
-    assert_unknown(&verdict, "simulation", "O_SYNC");
+    assert_unknown(&verdict, "simulation", "128 mapped files");
     assert_eq!(env.run_json("check runs/latest")["verdict"], "unknown");
 }
 

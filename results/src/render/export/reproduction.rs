@@ -119,7 +119,7 @@ impl Story {
             }
             Entry::Event(Event::Node(event)) => self.on_node_event(event),
             Entry::Output(line) if line.stream == "disk" => {
-                self.push_line(&line.process, time_ns, &line.text)
+                self.push_line(&line.process, time_ns, &line.text);
             }
             _ => {}
         }

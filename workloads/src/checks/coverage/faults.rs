@@ -297,7 +297,8 @@ impl FaultCoverage {
              a file holds data, name it with `file` in a [[fault]]."
         } else if classes.is_empty() && !self.idle_disk_faults.is_empty() {
             "the disk faults touched no file. They affect only files that a node writes or syncs \
-             in its working directory, and whose path contains any given `file`."
+             in its working directory, and whose path contains any given `file`. A full disk \
+             affects only writes that need a new block of 4 KiB."
         } else if self.started == 0 {
             "none of the requested faults started, because the syncs or messages that they wait \
              for never occurred. Try a longer run or other faults."

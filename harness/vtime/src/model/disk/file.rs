@@ -294,7 +294,7 @@ impl FileState {
     ) {
         self.allocate_blocks(range, newest, lsn);
         self.update_blocks(range, |_, block| {
-            block.start_writeback(newest, lsn, is_ordered)
+            block.start_writeback(newest, lsn, is_ordered);
         });
         self.ordered.push_back((lsn, range.clone()));
     }

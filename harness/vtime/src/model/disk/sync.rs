@@ -165,7 +165,7 @@ impl<C> Disk<C> {
             .is_some_and(|file| file.memory_bytes() > 0)
         {
             self.journal(id, |file, lsn| {
-                file.start_writeback(range, lsn, lsn, is_ordered)
+                file.start_writeback(range, lsn, lsn, is_ordered);
             });
         }
     }

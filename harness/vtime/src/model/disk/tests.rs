@@ -75,11 +75,11 @@ impl Machine {
             let byte = time as u8 + 1;
             match *step {
                 Step::Write { offset, count } => {
-                    machine.write(&mut data, offset..offset + count, byte)
+                    machine.write(&mut data, offset..offset + count, byte);
                 }
                 Step::Append(count) => machine.write(&mut data, len..len + count, byte),
                 Step::FailedAppend(count) => {
-                    machine.write(&mut data.clone(), len..len + count, byte)
+                    machine.write(&mut data.clone(), len..len + count, byte);
                 }
                 Step::SetLen(len) => {
                     machine.record(&data, &Change::SetLen(len as u64));

@@ -177,7 +177,7 @@ impl TrackedDisk {
 
         match self.emptied.iter_mut().find(|(emptied, _)| *emptied == id) {
             Some((_, link)) if matches!(change, Change::Write(_)) => {
-                *link = Some(file.link.clone())
+                *link = Some(file.link.clone());
             }
             None if *change == Change::SetLen(0) => self.emptied.push((id, None)),
             _ => {}
@@ -221,7 +221,7 @@ impl TrackedDisk {
         for file in &mut self.mapped {
             match scope {
                 SyncScope::File { id, range, .. } if *id == file.id => {
-                    file.record_stores(&mut self.model, range)
+                    file.record_stores(&mut self.model, range);
                 }
                 SyncScope::Everything => file.record_stores(&mut self.model, &WHOLE_FILE),
                 SyncScope::File { .. } | SyncScope::Directory(_) => {}

@@ -210,14 +210,13 @@ fn assert_no_differences(find_difference: fn(&Program, &Answer) -> Option<String
     let Some(program) = Program::compile("sequence") else {
         return;
     };
-    let mut difference_count = 0;
+    let mut differences = Vec::new();
     for answer in read_answers() {
         if let Some(difference) = find_difference(&program, &answer) {
-            eprintln!("{}: {difference}", answer.steps.join(", "));
-            difference_count += 1;
+            differences.push(format!("{}: {difference}", answer.steps.join(", ")));
         }
     }
-    assert_eq!(difference_count, 0);
+    assert!(differences.is_empty(), "{}", differences.join("\n"));
 }
 
 #[test]
