@@ -44,6 +44,12 @@ pub(super) trait NodeBackend {
     /// Sends SIGTERM to a node's processes.
     fn terminate(&mut self, node: usize);
 
+    /// Switches a node to its `upgrade` command. Only virtual time has that fault.
+    fn upgrade(&mut self, _node: usize) {}
+
+    /// Resets the files of a host that is down. Plans with that fault are refused in real time.
+    fn wipe(&mut self, _host: usize) {}
+
     /// Undoes unsynced changes to the files of a killed node, and returns them. The default does
     /// nothing, because plans that lose power are refused in real time.
     fn lose_power(&mut self, _node: usize, _now_ns: TimeNs) -> Vec<LostChange> {
@@ -263,6 +269,8 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
                 Output::ReadFile { check, host, path } => wanted_files.push((check, host, path)),
                 Output::Kill(node) => self.backend.kill(node),
                 Output::Terminate(node) => self.backend.terminate(node),
+                Output::Upgrade(node) => self.backend.upgrade(node),
+                Output::Wipe(host) => self.backend.wipe(host),
                 Output::LosePower(node) => {
                     let changes = self.backend.lose_power(node, self.now_ns);
                     losses.push(Input::ChangesLost(node, changes));

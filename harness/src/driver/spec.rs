@@ -1,5 +1,6 @@
 //! The inputs and results of the drivers that run processes.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -25,6 +26,8 @@ pub(crate) struct RunSpec<'a> {
     pub(crate) scenario: &'a Scenario,
     /// The program of each node.
     pub(crate) programs: Vec<Program>,
+    /// The programs that an upgrade switches to, by node.
+    pub(crate) upgrades: BTreeMap<usize, Program>,
     /// The directory for the logs and the working directories of the nodes.
     pub(crate) nodes_dir: &'a Path,
     pub(crate) limits: NodeLimits,

@@ -12,8 +12,9 @@ use super::lines::Address;
 use super::nemesis::NemesisAction;
 use super::node_state::{NodeState, is_host_down};
 use super::recorder::Message;
+use super::restarts::POLL_INTERVAL_NS;
 use super::router::streams::Route;
-use super::{Engine, Output};
+use super::{Engine, Output, Timer};
 
 impl Engine<'_> {
     /// Carries out the actions of the nemesis, in order.
@@ -44,6 +45,8 @@ impl Engine<'_> {
                     self.transmit(route.from, route.to, &message);
                 }
                 NemesisAction::Kill(process) => self.kill_node(process),
+                NemesisAction::Terminate(process) => self.terminate_node(process),
+                NemesisAction::Wipe(host) => self.cx.outputs.push(Output::Wipe(host)),
                 NemesisAction::LosePower(process) => {
                     if self.nodes[process].state == NodeState::Down {
                         self.cx.outputs.push(Output::LosePower(process));
@@ -60,11 +63,20 @@ impl Engine<'_> {
     }
 
     pub(super) fn start_fault(&mut self, fault: FaultId) {
+        if self.plan.faults[fault.0].fault.is_rolling() {
+            self.enqueue_rolling_step(fault);
+            return;
+        }
         let actions = self.nemesis.start(&mut self.cx, fault);
         self.apply_faults(actions);
     }
 
     pub(super) fn stop_fault(&mut self, fault: FaultId) {
+        if self.awaits_exit(fault) {
+            self.cx
+                .schedule_in(POLL_INTERVAL_NS, Timer::FaultEnd(fault));
+            return;
+        }
         let actions = self.nemesis.stop(&mut self.cx, fault);
         self.apply_faults(actions);
     }

@@ -24,6 +24,7 @@
 //! - `phases`: boot, main, recovery, final reads, checks.
 //! - `lines`: parses and routes the lines that nodes write.
 //! - `nodes`, `admin`, `servers`, `tasks`, `adapters`: the lifecycle of a process in each role.
+//! - `restarts`: graceful and rolling restarts.
 //! - `shutdown`: SIGTERM at the end of a run.
 //! - `stalls`: the long stalls of exploration.
 //! - `disks`: the lifecycle of a process whose disk fails.
@@ -45,6 +46,7 @@ mod node_state;
 mod nodes;
 mod phases;
 mod recorder;
+mod restarts;
 mod router;
 mod script;
 mod servers;
@@ -164,6 +166,10 @@ pub enum Output {
     Kill(usize),
     /// Send SIGTERM to a node's processes.
     Terminate(usize),
+    /// Use a node's `upgrade` command from its next start on.
+    Upgrade(usize),
+    /// Reset the directory of a host whose processes are down to its state before the run.
+    Wipe(usize),
     /// Undo unsynced changes to the files of a killed node, and answer with [`Input::ChangesLost`].
     LosePower(usize),
     /// Write a killed node's changes to its disk, empty the page cache, and answer likewise.
@@ -242,6 +248,7 @@ pub struct Engine<'a> {
     adapters: adapters::Adapters,
     clients: Clients<'a>,
     nemesis: Nemesis<'a>,
+    rollout: restarts::Rollout,
     router: Router,
     connections: Connections,
     services: services::ServiceHost,
@@ -283,6 +290,7 @@ impl<'a> Engine<'a> {
             adapters: adapters::Adapters::new(plan),
             clients: Clients::new(plan, scenario),
             nemesis: Nemesis::new(plan),
+            rollout: restarts::Rollout::default(),
             router: Router::new(plan),
             connections: Connections::new(plan, scenario),
             services: services::ServiceHost::new(plan),
@@ -449,6 +457,9 @@ impl<'a> Engine<'a> {
             Timer::Restart(node) if !self.nemesis.keeps_down(node) => nodes[node].restart(cx),
             Timer::Sigterm(node) => self.send_sigterm(node),
             Timer::Sigkill(node) => self.send_sigkill(node),
+            Timer::GraceEnd(node, incarnation) => self.on_grace_end(node, incarnation),
+            Timer::RolloutStep(fault) => self.start_rolling_step(fault),
+            Timer::RolloutPoll(fault) => self.poll_rolling_step(fault),
             Timer::Check(index) => self.poll_check(index),
             Timer::Probe(id) if let Some(index) = self.final_checks.waiting_on(id) => {
                 let partial = self.connections.cancel_request(cx, &mut self.router, id);

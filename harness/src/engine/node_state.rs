@@ -31,6 +31,8 @@ pub(super) struct Node {
     pub(super) needs_recovery_check: bool,
     /// Whether the process has been asked to exit at the end of the run.
     pub(super) has_received_sigterm: bool,
+    /// Whether the nemesis has asked the process to exit.
+    pub(super) is_stopping: bool,
 
     /// Number of times the node's process has been started.
     pub(super) incarnation: u32,
@@ -99,6 +101,7 @@ impl Node {
             paused: false,
             needs_recovery_check: false,
             has_received_sigterm: false,
+            is_stopping: false,
 
             incarnation: 0,
             ready_ns: 0,
@@ -294,6 +297,7 @@ impl Node {
         }
 
         self.state = NodeState::Down;
+        self.is_stopping = false;
         self.paused = false;
         cx.outputs.push(Output::Kill(self.index));
         true

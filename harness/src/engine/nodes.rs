@@ -103,6 +103,10 @@ impl Engine<'_> {
             self.on_terminated(node, exit);
             return;
         }
+        if self.nodes[node].is_stopping {
+            self.on_node_stopped(node, exit);
+            return;
+        }
         if let Some(client) = self.cx.client_of(node) {
             self.on_adapter_exited(client, exit);
             return;
@@ -226,7 +230,10 @@ impl Engine<'_> {
 
     /// Reports a node that has not responded to `init` or to a setup request in time.
     pub(super) fn on_ready_timeout(&mut self, node: usize, incarnation: u32) {
-        if self.nodes[node].incarnation != incarnation || self.script.is_some() {
+        if self.nodes[node].incarnation != incarnation
+            || self.script.is_some()
+            || self.nodes[node].is_stopping
+        {
             return;
         }
         let is_extended = self.try_extend_timeout(node);

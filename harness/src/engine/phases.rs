@@ -177,7 +177,7 @@ impl Engine<'_> {
                 end_ns: self.cx.now_ns + self.main_phase_ns(),
             }),
             Phase::Main { end_ns } => self.advance_main_phase(end_ns),
-            Phase::Recovery if self.is_stalled() => None,
+            Phase::Recovery if self.is_stalled() || self.nemesis.has_temporary_fault() => None,
             Phase::Recovery if self.all_clients_idle() && self.is_startup_complete() => {
                 let is_restarting = self.start_recovery_check();
                 (!is_restarting).then(|| self.start_recovery_period(0))
@@ -226,8 +226,10 @@ impl Engine<'_> {
         }
 
         let have_tasks_ended = self.advance_tasks(TaskPhase::Test);
-        let is_finished =
-            have_tasks_ended && self.clients.is_script_sent() && self.cx.now_ns >= end_ns;
+        let is_finished = have_tasks_ended
+            && self.clients.is_script_sent()
+            && self.rollout.is_finished()
+            && self.cx.now_ns >= end_ns;
         is_finished.then_some(Phase::Recovery)
     }
 

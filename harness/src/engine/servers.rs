@@ -178,10 +178,18 @@ impl Engine<'_> {
 
     /// Reports a server that is not ready in time, or stops a task that has not exited.
     pub(super) fn on_process_timeout(&mut self, node: usize) {
+        // A server may not listen until it has reached the others.
+        let since_ns = self
+            .cx
+            .now_ns
+            .saturating_sub(self.plan.timeout_ms(node) * NS_PER_MS);
+        let may_await_peer = self.cx.milestones.main_phase_ns.is_some()
+            && self.nemesis.has_disturbed_since(since_ns);
+
         let process = &mut self.nodes[node];
         if process.role == Role::Task {
             self.on_task_timeout(node);
-        } else if process.is_booting() && process.paused {
+        } else if process.is_booting() && (process.paused || may_await_peer) {
             process.set_ready_timeout(&mut self.cx, self.plan.timeout_ms(node));
         } else if process.is_booting() {
             process.state = NodeState::InitTimedOut;

@@ -10,7 +10,7 @@ use super::timers::Timer;
 use super::{Engine, ExitInfo, NS_PER_MS, Output, TimeNs};
 
 /// The time from SIGTERM to SIGKILL, as in `docker stop`.
-const GRACE_NS: TimeNs = 10_000 * NS_PER_MS;
+pub(super) const GRACE_NS: TimeNs = 10_000 * NS_PER_MS;
 
 /// The exit code with which shells and Java report SIGTERM.
 const TERMINATED_CODE: i32 = 128 + SIGTERM;

@@ -51,6 +51,12 @@ pub(super) enum Timer {
     Sigterm(usize),
     /// This process has had its time to exit.
     Sigkill(usize),
+    /// This process and incarnation has had its time to exit for a restart.
+    GraceEnd(usize, u32),
+    /// This step of a rolling restart starts.
+    RolloutStep(FaultId),
+    /// This step of a rolling restart may be complete.
+    RolloutPoll(FaultId),
     /// The `[[check]]` with this index observes its condition.
     Check(usize),
     /// The request of a `get` check on this connection may have timed out.

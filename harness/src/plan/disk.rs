@@ -22,6 +22,8 @@ impl Plan {
             && fault.fault.damages_disk()
         {
             let (mut minority, _) = self.failure_order();
+            let eligible = self.layout.eligible_nodes(fault.fault).unwrap_or_default();
+            minority.retain(|node| eligible.contains(node));
             minority.truncate(nodes.len());
             *nodes = minority;
         }

@@ -98,7 +98,8 @@ mod tests {
 
     #[test]
     fn describes_every_kind_of_fault() {
-        insta::assert_snapshot!(describe_faults(NemesisTarget::Node, Fault::ALL));
+        let faults = crate::plan::workload_faults();
+        insta::assert_snapshot!(describe_faults(NemesisTarget::Node, &faults));
     }
 
     #[test]

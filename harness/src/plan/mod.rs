@@ -8,6 +8,7 @@ mod nemesis;
 mod omitted_ops;
 mod power;
 mod reduce;
+mod rolling;
 mod scenario;
 mod targets;
 mod traffic;
@@ -105,7 +106,7 @@ pub enum PlanError {
     /// Faults were aimed at a target that this kind of run does not have.
     #[error(
         "--nemesis-target {0} does not apply to this run: `sender` needs nodes that use stdin and \
-         stdout, and `client` needs an adapter"
+         stdout, and `client` needs an adapter or a test"
     )]
     UnsupportedTarget(NemesisTarget),
     /// `--liveness` was requested for a workload that cannot take a write in its final phase.
@@ -157,6 +158,10 @@ impl Plan {
             return Err(conflict.into());
         }
 
+        for &fault in &options.nemesis {
+            layout.eligible_nodes(fault)?;
+        }
+
         let mut plan = Self {
             schema: results::run_dir::FORMAT.to_owned(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -185,6 +190,7 @@ impl Plan {
                 .push(power::crash_point(number, plan.target_ids()));
         }
         plan.faults.extend(plan.liveness_faults());
+        plan.split_rolling_faults();
         plan.sort_faults();
         Ok(plan)
     }
@@ -260,6 +266,14 @@ fn validate_options(options: &RunOptions) -> Result<&Scenario, PlanError> {
         return Err(PlanError::TooFewNodes { fault, nodes });
     }
     Ok(scenario)
+}
+
+/// Returns the faults that need no scenario file.
+#[cfg(test)]
+fn workload_faults() -> Vec<Fault> {
+    let mut faults = Fault::ALL.to_vec();
+    faults.retain(|&fault| fault != Fault::Upgrade);
+    faults
 }
 
 /// Returns the default options, with a workload.

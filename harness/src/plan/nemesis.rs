@@ -126,6 +126,9 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 
 const NANOS_PER_SEC: f64 = 1e9;
 
+/// The time for which a random rolling restart keeps each node down.
+const ROLLING_DOWNTIME_NS: f64 = 0.2 * NANOS_PER_SEC;
+
 /// The fraction of the main phase after which no random fault starts.
 const LAST_START_FRACTION: f64 = 0.95;
 
@@ -147,6 +150,10 @@ impl Plan {
             let mut random = self.seed.stream(&format!("faults/{kind}"));
             if kind.repeats() {
                 faults.extend(self.sample_repeated_faults(kind, run_ns, &mut random));
+            } else if kind.is_rolling() {
+                let begin_ns = random.next_f64() * run_ns / 4.0;
+                let end_ns = begin_ns + ROLLING_DOWNTIME_NS.min(run_ns / 4.0);
+                faults.push(self.sample_timed_fault(kind, begin_ns, end_ns, &mut random));
             } else {
                 // Isolation is a single long partition. With many reads and writes on both sides,
                 // any value that crosses it reveals out-of-band communication between nodes.
@@ -252,12 +259,12 @@ mod tests {
         for seed in 0..50 {
             for time_limit in [0.5, 3.0, 60.0] {
                 let options = RunOptions {
-                    nemesis: Fault::ALL.to_vec(),
+                    nemesis: crate::plan::workload_faults(),
                     time_limit,
                     ..RunOptions::default()
                 };
                 let faults = generate_schedule(Seed(seed), &options);
-                for &kind in Fault::ALL {
+                for &kind in &options.nemesis {
                     assert!(
                         faults.iter().any(|planned| planned.fault == kind),
                         "{kind} {time_limit}"

@@ -2,7 +2,7 @@
 //! has just sent a rare message.
 
 use serde::{Deserialize, Serialize};
-use workloads::fault::{FaultAction, Partition, Selection, sample_majority};
+use workloads::fault::{Fault, FaultAction, Partition, Selection, sample_majority};
 use workloads::options::NemesisTarget;
 use workloads::random::RandomStream;
 use workloads::scenario::{Transport, Victim};
@@ -77,9 +77,18 @@ impl Plan {
     fn supports_target(&self, target: NemesisTarget) -> bool {
         match target {
             NemesisTarget::Sender => self.layout.transport == Some(Transport::Stdio),
-            NemesisTarget::Client => self.layout.transport == Some(Transport::Adapter),
+            NemesisTarget::Client => !self.client_processes().is_empty(),
             _ => true,
         }
+    }
+
+    /// Returns the adapters and the tests.
+    fn client_processes(&self) -> Vec<usize> {
+        let layout = &self.layout;
+        layout
+            .hosts()
+            .filter(|&host| layout.client_of(host).is_some() || layout.is_test(host))
+            .collect()
     }
 
     /// Aims a fault at `target`. If hosts have several processes, it may hit only one of them.
@@ -101,8 +110,7 @@ impl Plan {
             NemesisTarget::All => self.retarget(fault, &Victim::All, random),
             NemesisTarget::Leader => self.retarget(fault, &Victim::Leader, random),
             NemesisTarget::Client => {
-                let adapters = (0..).map_while(|slot| layout.adapter(slot)).collect();
-                self.retarget(fault, &Victim::OneOf(adapters), random);
+                self.retarget(fault, &Victim::OneOf(self.client_processes()), random);
             }
             NemesisTarget::Sender => self.await_rare_message(fault, random),
         }
@@ -153,7 +161,9 @@ impl Plan {
         let mut victims = Vec::new();
         for host in fault.action.nodes() {
             for process in self.layout.processes_on(host) {
-                if only_name.is_none() || self.layout.processes[process].name() == only_name {
+                let spec = &self.layout.processes[process];
+                let is_selected = only_name.is_none() || spec.name() == only_name;
+                if is_selected && (fault.fault != Fault::Upgrade || spec.has_upgrade) {
                     victims.push(process);
                 }
             }

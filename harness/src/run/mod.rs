@@ -40,6 +40,7 @@ mod setup;
 pub mod transcript;
 mod verify;
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::pin::Pin;
 use std::time::Instant;
@@ -276,6 +277,7 @@ async fn execute(
         },
         script: None,
         host_dirs: Vec::new(),
+        upgrades: BTreeMap::new(),
         setup: Setup::Ready,
     };
 

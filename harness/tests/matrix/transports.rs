@@ -55,7 +55,7 @@ struct Case {
 /// Returns a bug of `store.py` that only a fault exposes, and the number of nodes for it.
 fn bug_for(fault: Fault) -> (&'static str, usize) {
     match fault {
-        Fault::Kill => ("memory", 1),
+        Fault::Kill | Fault::Restart | Fault::RollingRestart | Fault::Upgrade => ("memory", 1),
         Fault::Power => ("rare-sync", 1),
         Fault::Duplicate => ("list", 2),
         Fault::Corrupt => ("trusting", 3),
@@ -67,7 +67,9 @@ fn bug_for(fault: Fault) -> (&'static str, usize) {
         | Fault::Reorder
         | Fault::Delay
         | Fault::Pause
-        | Fault::Skew => ("hasty", 2),
+        | Fault::Skew
+        | Fault::ClockJump
+        | Fault::Wipe => ("hasty", 2),
     }
 }
 
@@ -78,7 +80,7 @@ fn write_scenario(env: &TestEnv, transport: &str, fault: Fault, is_broken: bool)
 
     let behavior = if is_broken {
         bug
-    } else if fault == Fault::Corrupt {
+    } else if matches!(fault, Fault::Corrupt | Fault::Wipe) {
         "eager"
     } else {
         "none"

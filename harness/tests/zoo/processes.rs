@@ -66,6 +66,8 @@ fn correct_nodes_pass_and_are_deterministic() {
     let rate = if is_nightly() { 60.0 } else { 15.0 };
     let mut faults = Fault::ALL.to_vec();
     faults.retain(|fault| !fault.damages_disk());
+    // To the reference nodes, these are only more kills and more skew.
+    faults.retain(|&fault| !fault.is_graceful() && fault != Fault::ClockJump);
 
     let mut untested_runs = BTreeSet::new();
     for node in NODES {

@@ -102,6 +102,7 @@ impl World {
         fn kill(usize);
         fn lose_power(usize) -> Vec<LostChange>;
         fn sync_disks();
+        fn forget_disk(usize);
         fn remount(usize) -> Vec<LostChange>;
         fn set_disk_fault(usize, usize, Option<DiskFault>);
         fn keep_ticking(bool);

@@ -23,7 +23,10 @@ impl fmt::Display for ClockSkew {
                 "behind"
             };
             let offset_ms = self.offset_ns.unsigned_abs() / 1_000_000;
-            write!(f, "wall clock {offset_ms} ms {direction}")
+            match offset_ms / 60_000 {
+                0 => write!(f, "wall clock {offset_ms} ms {direction}"),
+                minutes => write!(f, "wall clock {minutes} min {direction}"),
+            }
         } else {
             let speed = if self.drift_ppm > 0 { "fast" } else { "slow" };
             let percent = self.drift_ppm.unsigned_abs() as f64 / 10_000.0;

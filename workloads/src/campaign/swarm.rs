@@ -20,6 +20,8 @@ pub(super) const TASK_EXPLORE: u32 = 8;
 pub(super) fn default_faults(scenario: &Scenario, node_count: usize) -> Vec<Fault> {
     let applies = |fault: &Fault| match fault {
         Fault::Duplicate if scenario.transport != Some(Transport::Stdio) => false,
+        // Maelstrom's protocol gives SIGTERM no meaning.
+        _ if fault.is_graceful() => scenario.has_network(),
         _ => scenario.has_faulty_links(node_count) || fault.targets_nodes(),
     };
     Fault::ALL

@@ -142,7 +142,9 @@ impl CrashLoops {
             NodeEventKind::Exited(exit) if exit.status.is_failure() => {
                 self.on_crash(&event.node, exit, faults);
             }
-            NodeEventKind::Exited(_) | NodeEventKind::Killed => process.stop(self.now_ns),
+            NodeEventKind::Exited(_) | NodeEventKind::Killed | NodeEventKind::Stopped(_) => {
+                process.stop(self.now_ns)
+            }
             _ => {}
         }
     }

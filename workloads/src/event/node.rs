@@ -30,6 +30,8 @@ pub enum NodeEventKind {
     Ready,
     /// The nemesis killed the node.
     Killed,
+    /// The process exited after the nemesis had sent SIGTERM.
+    Stopped(Box<ExitSummary>),
     /// A power loss undid unsynced changes to the node's files.
     LostChanges {
         /// The first few changes.
@@ -58,9 +60,9 @@ pub enum NodeEventKind {
     Replaced,
     /// A process of a scenario exited, and is allowed to.
     Exited(Box<ExitSummary>),
-    /// The process was sent SIGTERM at the end of the run.
+    /// The process was sent SIGTERM, by the nemesis or at the end of the run.
     Sigterm,
-    /// The process exited after SIGTERM.
+    /// The process exited after SIGTERM at the end of the run.
     Terminated(Box<ExitSummary>),
     /// The process was killed, because it did not exit after SIGTERM.
     IgnoredSigterm,
@@ -121,7 +123,9 @@ impl NodeEvent {
             NodeEventKind::Replaced => "the adapter is restarted".to_owned(),
             NodeEventKind::Sigterm => "received SIGTERM".to_owned(),
             NodeEventKind::IgnoredSigterm => "killed, because it ignored SIGTERM".to_owned(),
-            NodeEventKind::Exited(exit) | NodeEventKind::Terminated(exit) => {
+            NodeEventKind::Exited(exit)
+            | NodeEventKind::Terminated(exit)
+            | NodeEventKind::Stopped(exit) => {
                 format!("exited with {}", exit.describe_status())
             }
             NodeEventKind::Problem(problem) => problem.describe(&self.node, self.time_ns),

@@ -5,6 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{Fault, LinkEffect, LinkFault, ProcessState};
 
+/// The largest shift of a wall clock, which is a year.
+const MAX_CLOCK_OFFSET_MS: u64 = 365 * 24 * 3600 * 1000;
+
 /// The effect of a fault on one node.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -19,6 +22,12 @@ pub enum NodeFault {
     Pause,
     /// Skews the node's clocks, and corrects them at the end.
     Skew(ClockSkew),
+    /// Sends SIGTERM to the node, and restarts it at the end, or else once it has exited.
+    Restart,
+    /// Like `Restart`, but switches to the `upgrade` command.
+    Upgrade,
+    /// Kills the node, resets its directory, and restarts it at the end.
+    Wipe,
 }
 
 /// The parameters that a `[[fault]]` table sets. The seed chooses all others.
@@ -49,6 +58,9 @@ impl NodeFault {
             Self::Disk(disk) => Fault::from_disk_mode(disk.mode),
             Self::Pause => Fault::Pause,
             Self::Skew(_) => Fault::Skew,
+            Self::Restart => Fault::Restart,
+            Self::Upgrade => Fault::Upgrade,
+            Self::Wipe => Fault::Wipe,
         }
     }
 
@@ -66,13 +78,21 @@ impl NodeFault {
                 disk.mode = disk_mode.unwrap_or(disk.mode);
                 disk.file.clone_from(file);
             }
-            Self::Kill | Self::Power | Self::Pause | Self::Skew(_) => {}
+            Self::Kill
+            | Self::Power
+            | Self::Pause
+            | Self::Skew(_)
+            | Self::Restart
+            | Self::Upgrade
+            | Self::Wipe => {}
         }
     }
 
     fn is_valid(&self, kind: Fault, max_duration_ms: u64) -> bool {
         match self {
             Self::Kill | Self::Power | Self::Pause => true,
+            Self::Restart => kind.is_graceful(),
+            Self::Upgrade | Self::Wipe => self.kind() == kind,
             Self::Disk(disk) => {
                 let is_too_slow = matches!(disk.mode, DiskMode::Slow(ms) if ms > max_duration_ms);
                 self.kind() == kind && !is_too_slow
@@ -80,7 +100,7 @@ impl NodeFault {
             Self::Skew(skew) => {
                 let offset_ms = skew.offset_ns.unsigned_abs() / 1_000_000;
                 // The clock must run forward, at less than twice the normal rate.
-                offset_ms <= max_duration_ms && skew.drift_ppm.unsigned_abs() < 1_000_000
+                offset_ms <= MAX_CLOCK_OFFSET_MS && skew.drift_ppm.unsigned_abs() < 1_000_000
             }
         }
     }

@@ -7,6 +7,7 @@ use strum::{Display, EnumMessage, IntoStaticStr, VariantArray};
 
 use super::{
     DiskImpact, Drops, FaultDefinition, FaultScope, ProcessState, Recurrence, VirtualTimeNeed,
+    maintenance,
 };
 
 // Add new variants at the end, because their order affects the plan of a seed.
@@ -58,6 +59,16 @@ pub enum Fault {
     DiskError,
     /// Adds latency to a node's syncs (virtual time only).
     SlowDisk,
+    /// Stops a node with SIGTERM and restarts it later (virtual time only).
+    Restart,
+    /// Restarts all nodes with SIGTERM, one at a time (virtual time only).
+    RollingRestart,
+    /// Restarts one node at a time with its `upgrade` command (virtual time only).
+    Upgrade,
+    /// Kills a node and restarts it with an empty disk (virtual time only).
+    Wipe,
+    /// Shifts a node's wall clock by minutes or days (virtual time only).
+    ClockJump,
 }
 
 impl Fault {
@@ -104,6 +115,11 @@ impl Fault {
             Self::Corrupt => &CORRUPT,
             Self::DiskError => &DISK_ERROR,
             Self::SlowDisk => &SLOW_DISK,
+            Self::Restart => &maintenance::RESTART,
+            Self::RollingRestart => &maintenance::ROLLING_RESTART,
+            Self::Upgrade => &maintenance::UPGRADE,
+            Self::Wipe => &maintenance::WIPE,
+            Self::ClockJump => &maintenance::CLOCK_JUMP,
         }
     }
 }

@@ -67,6 +67,8 @@ pub enum Recurrence {
     Repeated,
     /// During the middle half of the run.
     Once,
+    /// Once on each node, in turn.
+    Rolling,
 }
 
 /// The state in which a fault keeps a process. Reports draw its lifeline accordingly.
@@ -107,6 +109,8 @@ pub enum DiskImpact {
     ReturnsErrors,
     /// Synced data is damaged. A process that exits because of it stays down.
     Corrupts,
+    /// Everything that the node has written is gone.
+    Erases,
 }
 
 impl Fault {
@@ -161,16 +165,28 @@ impl Fault {
         self.definition().recurrence == Recurrence::Repeated
     }
 
+    /// Returns whether the fault hits its nodes one at a time.
+    #[must_use]
+    pub fn is_rolling(self) -> bool {
+        self.definition().recurrence == Recurrence::Rolling
+    }
+
+    /// Returns whether the fault stops processes with SIGTERM.
+    #[must_use]
+    pub fn is_graceful(self) -> bool {
+        self == Self::Restart || self.is_rolling()
+    }
+
+    /// Returns whether the fault is about the return of a node, rather than its absence.
+    #[must_use]
+    pub fn is_maintenance(self) -> bool {
+        self.is_graceful() || self.definition().disk == DiskImpact::Erases
+    }
+
     /// Returns whether a run in real time refuses the fault.
     #[must_use]
     pub fn needs_virtual_time(self) -> bool {
         self.definition().virtual_time.is_some()
-    }
-
-    /// Returns whether the fault needs simulated disks.
-    #[must_use]
-    pub fn needs_simulated_disks(self) -> bool {
-        self.definition().disk != DiskImpact::None
     }
 
     /// Returns whether the fault undoes changes that were not synced.
@@ -190,15 +206,15 @@ impl Fault {
     pub fn is_disk_fault(self) -> bool {
         match self.definition().disk {
             DiskImpact::SlowsDown | DiskImpact::ReturnsErrors | DiskImpact::Corrupts => true,
-            DiskImpact::None | DiskImpact::LosesUnsyncedData => false,
+            DiskImpact::None | DiskImpact::LosesUnsyncedData | DiskImpact::Erases => false,
         }
     }
 
-    /// Returns whether a correct node may stop after this fault.
+    /// Returns whether the fault can destroy data, so that it must spare a majority of the nodes.
     #[must_use]
     pub fn damages_disk(self) -> bool {
         match self.definition().disk {
-            DiskImpact::ReturnsErrors | DiskImpact::Corrupts => true,
+            DiskImpact::ReturnsErrors | DiskImpact::Corrupts | DiskImpact::Erases => true,
             DiskImpact::None | DiskImpact::LosesUnsyncedData | DiskImpact::SlowsDown => false,
         }
     }

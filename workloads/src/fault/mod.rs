@@ -13,6 +13,7 @@ mod action;
 mod catalog;
 mod definition;
 mod link;
+mod maintenance;
 mod partition;
 mod sample;
 mod spec;

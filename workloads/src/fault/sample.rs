@@ -67,6 +67,13 @@ impl FaultSampler<'_> {
             Fault::Kill => NodeFault::Kill.on(self.minority()),
             Fault::Pause => NodeFault::Pause.on(self.minority()),
             Fault::Power => NodeFault::Power.on(self.one_or_majority_or_all()),
+            Fault::Restart => NodeFault::Restart.on(self.minority()),
+            Fault::RollingRestart => {
+                NodeFault::Restart.on(shuffled_nodes(self.node_count, self.random))
+            }
+            Fault::Upgrade => NodeFault::Upgrade.on(shuffled_nodes(self.node_count, self.random)),
+            Fault::Wipe => NodeFault::Wipe.on(self.minority()),
+            Fault::ClockJump => NodeFault::Skew(self.clock_jump()).on(self.minority()),
             Fault::Skew => {
                 let nodes = self.minority();
                 NodeFault::Skew(self.clock_skew()).on(nodes)
@@ -131,6 +138,18 @@ impl FaultSampler<'_> {
                 offset_ns: 0,
                 drift_ppm: sign * drift_per_mille * 1_000,
             }
+        }
+    }
+
+    /// Samples a wall clock offset of one minute to 45 days, in either direction.
+    fn clock_jump(&mut self) -> ClockSkew {
+        const MINUTE_NS: i64 = 60_000_000_000;
+
+        let offset_ns = MINUTE_NS << self.random.between(0, 16);
+        let is_forward = self.random.random_ratio(1, 2);
+        ClockSkew {
+            offset_ns: if is_forward { offset_ns } else { -offset_ns },
+            drift_ppm: 0,
         }
     }
 

@@ -91,7 +91,12 @@ impl FaultEffect {
                 link: name_link(link),
             }),
             FaultAction::Nodes { effect, .. } => match effect {
-                NodeFault::Kill | NodeFault::Pause | NodeFault::Power => None,
+                NodeFault::Kill
+                | NodeFault::Pause
+                | NodeFault::Power
+                | NodeFault::Restart
+                | NodeFault::Upgrade
+                | NodeFault::Wipe => None,
                 NodeFault::Disk(disk) => Some(Self::Disk(disk.mode)),
                 NodeFault::Skew(skew) => Some(Self::Skew(*skew)),
             },

@@ -69,10 +69,10 @@ keyword_enum! {
         Leader,
         /// A node that has just sent a rare kind of message. `reorder` holds that message back.
         Sender,
-        /// A random client and its adapter. Applies only to `pause`.
+        /// A random client and its adapter, or a random test. Applies only to `pause`.
         Client,
-        /// A random majority of the nodes at once. Applies to `kill`, `power`, `pause`, `skew` and
-        /// `slow-disk`.
+        /// A random majority of the nodes at once. Applies to `kill`, `power`, `pause`, `restart`,
+        /// `skew`, `clock-jump` and `slow-disk`.
         Majority,
         /// All nodes at once. Applies to the same faults as `majority`.
         All,
@@ -87,6 +87,7 @@ impl NemesisTarget {
             Self::Node => true,
             // Over a whole run, any other target could reach a majority of the disks.
             _ if fault.damages_disk() => false,
+            _ if fault.is_rolling() => false,
             Self::Leader => fault.has_target(),
             Self::Sender => fault.has_target() || fault.can_hold_message(),
             Self::Client => fault.can_target_client(),

@@ -136,7 +136,7 @@ impl RuleContext {
                     *end_ns = self.now_ns.max(state.stalled_until_ns);
                 }
             }
-            NodeEventKind::Killed => *state = NodeState::default(),
+            NodeEventKind::Killed | NodeEventKind::Stopped(_) => *state = NodeState::default(),
             _ => {}
         }
     }

@@ -440,7 +440,7 @@ impl Monitor<Vec<CheckResult>> for RulesMonitor<'_> {
             Event::Node(event) => {
                 let node = self.context.intern(&event.node);
                 self.context.on_node_event(node, &event.kind);
-                if let NodeEventKind::Killed = event.kind {
+                if let NodeEventKind::Killed | NodeEventKind::Stopped(_) = event.kind {
                     for check in &mut self.rules {
                         check.property.on_kill(node);
                     }

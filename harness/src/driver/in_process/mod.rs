@@ -242,6 +242,10 @@ impl NodeBackend for Simulation<'_> {
     /// State machines ignore the signal, and are killed later.
     fn terminate(&mut self, _node: usize) {}
 
+    fn wipe(&mut self, host: usize) {
+        self.hosts[host].storage = Storage::default();
+    }
+
     fn pause(&mut self, node: usize) {
         self.hosts[node].paused = true;
         self.reschedule(node);

@@ -1,6 +1,6 @@
 //! The node backend for virtual time: the traced processes and their stdout and stderr.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
@@ -13,12 +13,14 @@ use workloads::event::{ExitStatus, StartError};
 use workloads::scenario::{Layout, ipv6_address};
 
 use super::Probes;
+use super::wipe::InitialFiles;
 use super::work_dirs::WorkDirs;
 use crate::diagnose::StopReason;
 use crate::driver::cancellation::EXIT_GRACE_PERIOD;
 use crate::driver::executor::NodeBackend;
 use crate::driver::{NodeReport, RunSpec};
 use crate::engine::TimeNs;
+use crate::program::Program;
 use crate::sandbox_policy::{SandboxFactory, path_aliases};
 use crate::supervisor::{LineSplitter, NodeLimits, OutputSegment, StderrLog};
 use crate::traced_process::{exceeded_limit, spawn};
@@ -31,6 +33,9 @@ pub(super) struct VirtualBackend<'a> {
     pub(super) pending_starts: VecDeque<(usize, Result<(), StartError>)>,
     /// The program and the sandbox of each node.
     pub(super) sandboxes: Vec<Arc<SandboxFactory>>,
+    /// The entries of `sandboxes` after an upgrade.
+    upgrades: BTreeMap<usize, Arc<SandboxFactory>>,
+    initial_files: InitialFiles,
     pub(super) probes: &'a mut Probes,
     work_dirs: &'a WorkDirs,
     nodes: Vec<Node>,
@@ -106,11 +111,19 @@ impl<'a> VirtualBackend<'a> {
         let cwd = std::env::current_dir()?;
         let stubs_dir = world.stub_directory();
         let hubs = world.socket_hubs();
-        let sandboxes = SandboxFactory::per_node(&spec.programs, |program| {
+        let create_factory = |program: &Program| {
             SandboxFactory::new(&program.to_absolute(&cwd), spec.nodes_dir)
                 .with_tracer(stubs_dir.as_deref(), &hubs)
-        });
-        let programs = sandboxes.iter().map(|sandbox| &sandbox.program);
+        };
+        let sandboxes = SandboxFactory::per_node(&spec.programs, create_factory);
+        let mut upgrades = BTreeMap::new();
+        for (&node, program) in &spec.upgrades {
+            upgrades.insert(node, Arc::new(create_factory(program)));
+        }
+        let programs = sandboxes
+            .iter()
+            .chain(upgrades.values())
+            .map(|sandbox| &sandbox.program);
         world.set_aliases(path_aliases(work_dirs.root(), programs));
 
         std::fs::create_dir_all(spec.nodes_dir)?;
@@ -122,6 +135,8 @@ impl<'a> VirtualBackend<'a> {
         Ok(Self {
             nodes,
             sandboxes,
+            upgrades,
+            initial_files: InitialFiles::save(spec.plan, work_dirs)?,
             pending_starts: VecDeque::new(),
             poll_count: 0,
             next_checked_node: 0,
@@ -354,6 +369,24 @@ impl NodeBackend for VirtualBackend<'_> {
 
     fn terminate(&mut self, node: usize) {
         self.world.terminate(node);
+    }
+
+    fn upgrade(&mut self, node: usize) {
+        if let Some(sandbox) = self.upgrades.remove(&node) {
+            self.sandboxes[node] = sandbox;
+        }
+    }
+
+    fn wipe(&mut self, host: usize) {
+        self.world.keep_ticking(false);
+        for node in self.layout.processes_on(host) {
+            self.world.forget_disk(node);
+        }
+        if let Err(error) = self.initial_files.restore(host, self.work_dir(host)) {
+            let reason = format!("cannot wipe its directory: {error}");
+            self.pending_starts
+                .push_back((host, Err(StartError::HostFailure { reason })));
+        }
     }
 
     fn pause(&mut self, node: usize) {

@@ -10,6 +10,7 @@ pub(crate) mod debugger;
 mod gdb;
 mod stacks;
 mod switches;
+mod wipe;
 pub(crate) mod work_dirs;
 
 use std::io;

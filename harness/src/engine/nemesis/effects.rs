@@ -42,6 +42,12 @@ impl Nemesis<'_> {
             match effect {
                 NodeFault::Kill => actions.push(NemesisAction::Kill(process)),
                 NodeFault::Pause => actions.push(NemesisAction::Pause(process)),
+                NodeFault::Restart => actions.push(NemesisAction::Terminate(process)),
+                NodeFault::Upgrade => {
+                    actions.push(NemesisAction::Terminate(process));
+                    cx.outputs.push(Output::Upgrade(process));
+                }
+                NodeFault::Wipe => actions.push(NemesisAction::Kill(process)),
                 NodeFault::Power => {
                     actions.push(NemesisAction::Kill(process));
                     disk_actions.push(NemesisAction::LosePower(process));
@@ -56,6 +62,15 @@ impl Nemesis<'_> {
             }
         }
 
+        if *effect == NodeFault::Wipe {
+            disk_actions.extend(
+                self.fault(id)
+                    .action
+                    .nodes()
+                    .into_iter()
+                    .map(NemesisAction::Wipe),
+            );
+        }
         actions.append(&mut disk_actions);
         actions
     }
@@ -71,7 +86,12 @@ impl Nemesis<'_> {
         let mut actions = Vec::new();
         for process in self.plan.victims(fault) {
             match effect {
-                NodeFault::Kill | NodeFault::Pause | NodeFault::Power => {}
+                NodeFault::Kill
+                | NodeFault::Pause
+                | NodeFault::Power
+                | NodeFault::Restart
+                | NodeFault::Upgrade
+                | NodeFault::Wipe => {}
                 NodeFault::Disk(disk) => {
                     if !disk.mode.is_corruption() {
                         actions.push(NemesisAction::SetDiskFault(process, id, None));

@@ -41,6 +41,10 @@ pub(super) enum NemesisAction {
     /// Send a message that was held back on this link.
     Transmit(Route, Message),
     Kill(usize),
+    /// Send SIGTERM to a process, and kill it if it does not exit.
+    Terminate(usize),
+    /// Reset the directory of a host that is down.
+    Wipe(usize),
     /// Undo the unsynced changes of a process that is down.
     LosePower(usize),
     /// Start or end a fault on the disk of a process.
@@ -60,6 +64,8 @@ pub(super) struct Nemesis<'a> {
     aimed: BTreeMap<FaultId, PlannedFault>,
     /// The most recent leader that the adapters have reported.
     leader: Option<usize>,
+    /// The time at which a fault last ended.
+    healed_ns: TimeNs,
     /// The number of packets since a test first sent or received one.
     packets: u64,
     awaited_packets: BTreeSet<AwaitedPacket>,
@@ -107,6 +113,7 @@ impl<'a> Nemesis<'a> {
             countdowns: Vec::new(),
             aimed: BTreeMap::new(),
             leader: None,
+            healed_ns: 0,
             packets: 0,
             awaited_packets: BTreeSet::new(),
             syncs: power::SyncCounter::default(),
@@ -131,6 +138,25 @@ impl<'a> Nemesis<'a> {
 
     pub(super) fn is_active(&self) -> bool {
         !self.active.is_empty()
+    }
+
+    /// Returns whether a fault is active that the end of the main phase heals.
+    pub(super) fn has_temporary_fault(&self) -> bool {
+        !self.active().all(PlannedFault::outlasts_main_phase)
+    }
+
+    /// Returns whether such a fault is active, or any fault has ended after `time_ns`.
+    pub(super) fn has_disturbed_since(&self, time_ns: TimeNs) -> bool {
+        self.has_temporary_fault() || self.healed_ns > time_ns
+    }
+
+    pub(super) fn is_fault_active(&self, id: FaultId) -> bool {
+        self.active.contains(&id)
+    }
+
+    /// Returns the processes that a fault hits.
+    pub(super) fn victims(&self, id: FaultId) -> Vec<usize> {
+        self.plan.victims(self.fault(id))
     }
 
     /// Iterates over the active faults that hit a process, oldest first.
@@ -335,6 +361,7 @@ impl<'a> Nemesis<'a> {
         if !was_active {
             return Vec::new();
         }
+        self.healed_ns = cx.now_ns;
         let mut actions = vec![NemesisAction::Healed(id)];
         actions.extend(self.triggers.release_hold(id));
         cx.record_fault(id, self.fault(id), false);
@@ -380,6 +407,6 @@ fn schedule_end(cx: &mut Context<'_>, id: FaultId) {
 }
 
 /// Records that a fault has stopped waiting for its trigger, unless it already has.
-fn record_trigger(cx: &mut Context<'_>, id: FaultId) {
+pub(super) fn record_trigger(cx: &mut Context<'_>, id: FaultId) {
     cx.milestones.triggered_ns.entry(id.0).or_insert(cx.now_ns);
 }

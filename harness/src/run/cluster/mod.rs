@@ -44,7 +44,7 @@ pub(crate) use inputs::add_scenario;
 pub(crate) use packages::named_programs;
 pub(super) use packages::package_versions;
 pub use packages::{MissingPackages, check_packages};
-use programs::Programs;
+use programs::{Programs, Version};
 use staging::LargeInputs;
 
 /// Nominal length of a run over TCP including its builds, in seconds. The CPU and wall-clock limits
@@ -227,21 +227,29 @@ impl<'a> Preparation<'a> {
         for (index, process) in layout.processes.iter().enumerate() {
             let shipped = self.programs.ship_files(index, &shipped_dir)?;
             let root_dir = &spec.host_dirs[process.host];
-            let mut program = self
-                .programs
-                .for_process(index, root_dir, machine, shipped.as_ref());
 
+            let mut readable_dirs = linked_dirs.to_vec();
             // Build output may refer to the directory in which it was built.
             if let Some(tree) = &self.roots[&Root::of_host(layout, process.host)]
                 && process.dir.is_some()
                 && !self.programs.is_replaced(index)
             {
-                program.grants.push(Grant::Read(tree.output.dir.clone()));
+                readable_dirs.insert(0, tree.output.dir.clone());
             }
-            for dir in linked_dirs {
-                program.grants.push(Grant::Read(dir.clone()));
+
+            let to_program = |version| {
+                let mut program =
+                    self.programs
+                        .for_process(index, version, root_dir, machine, shipped.as_ref());
+                program
+                    .grants
+                    .extend(readable_dirs.iter().cloned().map(Grant::Read));
+                program
+            };
+            spec.programs[index] = to_program(Version::Original);
+            if process.has_upgrade {
+                spec.upgrades.insert(index, to_program(Version::Upgrade));
             }
-            spec.programs[index] = program;
         }
         Ok(())
     }

@@ -18,6 +18,13 @@ use crate::run::RunError;
 use crate::run::host::Host;
 use crate::sandbox_policy::Trust;
 
+/// One of the two commands of a process.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Version {
+    Original,
+    Upgrade,
+}
+
 /// The programs of one run of a scenario.
 pub(super) struct Programs<'a> {
     pub(super) scenario: &'a Scenario,
@@ -194,10 +201,11 @@ impl<'a> Programs<'a> {
         resolver
     }
 
-    /// Returns the program of a process whose host works in `root`.
+    /// Returns the program of a process whose host works in `root`, before or after an upgrade.
     pub(super) fn for_process(
         &self,
         process: usize,
+        version: Version,
         root: &Path,
         machine: &Host,
         shipped: Option<&ShippedFiles<'_>>,
@@ -205,11 +213,14 @@ impl<'a> Programs<'a> {
         let layout = self.layout;
         let spec = &layout.processes[process];
         let program = match (self.table(process), &self.scenario.adapter) {
-            (Some(table), _) if self.is_replaced(process) => {
+            (Some(table), _) if self.is_replaced(process) && version == Version::Original => {
                 self.replacement(process, table, shipped)
             }
             (Some(table), _) => {
-                let command = go::run_command(&table.command);
+                let command = match version {
+                    Version::Original => go::run_command(&table.command),
+                    Version::Upgrade => table.upgrade.clone(),
+                };
                 Program {
                     // Installed servers often refuse to run as root.
                     is_unprivileged: spec.role == Role::Server && !layout.is_in_project(spec.host),

@@ -114,8 +114,9 @@ pub(in crate::run) fn add_opened_files(
     project: Option<&Path>,
 ) {
     let cwd = Path::new(&document.directory);
+    let programs = Vec::from_iter(spec.programs.iter().chain(spec.upgrades.values()).cloned());
     let locator = FileLocator {
-        sandboxes: SandboxFactory::per_node(&spec.programs, |program| {
+        sandboxes: SandboxFactory::per_node(&programs, |program| {
             SandboxFactory::new(&program.to_absolute(cwd), spec.nodes_dir)
         }),
         project_copy: Path::new(NODES_ROOT).join(PROGRAMS_DIR),

@@ -6,6 +6,7 @@ mod note;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -102,6 +103,7 @@ pub async fn run_transcript(
         },
         script: Some(case),
         host_dirs: Vec::new(),
+        upgrades: BTreeMap::new(),
         setup: Setup::Ready,
     };
 

@@ -61,6 +61,8 @@ fn configurations(node_counts: &[usize]) -> Vec<(usize, Vec<Fault>)> {
     for &node_count in node_counts {
         let mut all_faults = Fault::ALL.to_vec();
         all_faults.retain(|fault| !fault.is_disk_fault());
+        // State machines get no signals, and may rely on their disks and on bounded skew.
+        all_faults.retain(|&fault| !fault.is_maintenance() && fault != Fault::ClockJump);
         if node_count == 1 {
             all_faults.retain(|fault| fault.targets_nodes());
         }

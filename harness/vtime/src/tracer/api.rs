@@ -32,6 +32,7 @@ impl World {
     /// Kills all processes of a node without emitting an exit event. Any stdout output that has not
     /// been reported yet is discarded.
     pub fn kill(&mut self, node: usize) {
+        self.nodes[node].is_terminating = false;
         self.nodes.drain_output(node);
         self.kill_process_tree(node);
         self.record_leftover_files(node);

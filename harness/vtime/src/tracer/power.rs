@@ -66,6 +66,13 @@ impl World {
         self.roll_back_disk(node)
     }
 
+    /// Forgets the unsynced changes and the `/tmp` of a killed node, so that the caller can replace
+    /// its files. This also works without simulated disks.
+    pub fn forget_disk(&mut self, node: usize) {
+        self.nodes[node].tmp = None;
+        self.disks.remove(&self.nodes[node].directory);
+    }
+
     fn running_users_of_disk(&self, node: usize) -> BTreeSet<usize> {
         let directory = &self.nodes[node].directory;
         (0..self.nodes.len())

@@ -300,7 +300,9 @@ impl<C: ExerciseCheck> Monitor for ExerciseMonitor<C> {
             Event::Message(message) => self.on_message(message),
             Event::Fault(_) => {}
             Event::Node(event) => match event.kind {
-                NodeEventKind::Killed => self.check.on_kill(&event.node),
+                NodeEventKind::Killed | NodeEventKind::Stopped(_) => {
+                    self.check.on_kill(&event.node)
+                }
                 NodeEventKind::Ready => self.run.timers_reliable_since_ns = event.time_ns,
                 _ => {}
             },

@@ -337,7 +337,12 @@ impl Monitor for RaftMonitor<'_> {
                 self.on_message(message);
             }
             Event::Complete(op) if self.outcome.is_none() => self.rules.writes.on_complete(op),
-            Event::Node(event) if matches!(event.kind, NodeEventKind::Killed) => {
+            Event::Node(event)
+                if matches!(
+                    event.kind,
+                    NodeEventKind::Killed | NodeEventKind::Stopped(_)
+                ) =>
+            {
                 if let Some(node) = self.node_index(&event.node) {
                     self.rules.on_kill(node);
                 }

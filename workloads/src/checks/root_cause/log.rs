@@ -89,7 +89,9 @@ impl EventLog {
                 }
             }
 
-            Event::Node(node) if matches!(node.kind, NodeEventKind::Killed) => {
+            Event::Node(node)
+                if matches!(node.kind, NodeEventKind::Killed | NodeEventKind::Stopped(_)) =>
+            {
                 self.steps
                     .push(Step::Kill(Arc::clone(&node.node), node.time_ns));
             }

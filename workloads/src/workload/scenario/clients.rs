@@ -204,6 +204,7 @@ fn add_adapters(layout: &mut Layout, options: &RunOptions) {
         layout.processes.push(ProcessSpec {
             after: Vec::new(),
             sigterm_after_ms: None,
+            has_upgrade: false,
             role: Role::Adapter(slot),
             phase: None,
             table: None,

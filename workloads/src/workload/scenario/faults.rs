@@ -27,6 +27,9 @@ const OPTIONAL_KEYS: [&str; 10] = [
     "bytes_per_s",
 ];
 
+/// The time for which a restart, an upgrade or a wipe without `for_s` keeps a node down.
+const DEFAULT_DOWNTIME_S: f64 = 0.1;
+
 /// A fault with its target, its start and its end.
 #[derive(Deserialize, JsonSchema)]
 pub(crate) struct RawFault {
@@ -166,9 +169,12 @@ impl RawFault {
         } else {
             FaultStart::Seconds(self.at_s.unwrap_or(0.0))
         };
+        let is_maintenance =
+            matches!(effect, FaultRequest::Nemesis(kind, _) if kind.is_maintenance());
         let end = match (self.until_responses, self.for_s) {
             (Some(responses), _) => FaultEnd::Responses(responses),
             (None, Some(for_s)) => FaultEnd::Seconds(for_s),
+            (None, None) if is_maintenance => FaultEnd::Seconds(DEFAULT_DOWNTIME_S),
             (None, None) => FaultEnd::Open,
         };
 
@@ -259,6 +265,9 @@ impl RawFault {
         let allowed = allowed_keys(effect);
         let mut unused = OPTIONAL_KEYS.to_vec();
         unused.retain(|key| !allowed.contains(key));
+        if matches!(effect, FaultRequest::Nemesis(kind, _) if kind.is_rolling()) {
+            unused.extend(["during", "until_responses"]);
+        }
 
         let kind = self.kind.as_str();
         let subject = if matches!(kind, "delay" | "loss") && self.from.is_none() {
@@ -347,6 +356,12 @@ impl Layout {
             .map(|&process| self.processes[process].host)
             .collect();
 
+        if *target == Target::default() {
+            self.eligible_nodes(fault)?;
+        } else if keyword.is_some() {
+            (0..self.node_count.max(1)).try_for_each(|node| self.check_eligible(fault, node))?;
+        }
+
         match keyword {
             Some("all") => Ok(Victim::All),
             Some("leader") => match self.transport {
@@ -359,6 +374,33 @@ impl Layout {
             }
             _ if *target == Target::default() => Ok(Victim::Random),
             _ => self.victim_among(fault, hosts),
+        }
+    }
+
+    /// Returns the nodes that `fault` can hit. Without nodes, the first task stands in for them.
+    ///
+    /// # Errors
+    ///
+    /// Fails if there are none.
+    pub fn eligible_nodes(&self, fault: Fault) -> Result<Vec<usize>, TargetError> {
+        let mut nodes = Vec::from_iter(0..self.node_count.max(1));
+        nodes.retain(|&node| self.check_eligible(fault, node).is_ok());
+        if nodes.is_empty() {
+            self.check_eligible(fault, 0)?;
+        }
+        Ok(nodes)
+    }
+
+    fn check_eligible(&self, fault: Fault, host: usize) -> Result<(), TargetError> {
+        let has_upgrade = |process: usize| self.processes[process].has_upgrade;
+        if fault.is_maintenance() && host >= self.node_count {
+            Err(TargetError::NotInBackground(fault))
+        } else if fault == Fault::Upgrade && !self.processes_on(host).any(has_upgrade) {
+            Err(TargetError::NoUpgrade(self.ids[host].clone()))
+        } else if fault == Fault::Wipe && self.is_in_project(host) {
+            Err(TargetError::SharedDirectory(self.ids[host].clone()))
+        } else {
+            Ok(())
         }
     }
 
@@ -376,6 +418,9 @@ impl Layout {
         if first >= self.node_count && !fault.targets_nodes() {
             let host = self.ids[first].clone();
             return Err(TargetError::NotANode { fault, host });
+        }
+        for &host in &hosts {
+            self.check_eligible(fault, host)?;
         }
         Ok(Victim::OneOf(hosts))
     }

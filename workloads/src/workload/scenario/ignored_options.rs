@@ -182,7 +182,7 @@ impl Scenario {
                 "`nemesis` names no fault"
             }
             "nemesis_interval" | "nemesis_duration" if !repeats => {
-                "`isolate` always lasts for half of the run"
+                "`isolate`, `rolling-restart` and `upgrade` happen once, for a fixed time"
             }
             "nemesis_target" => {
                 let target = options

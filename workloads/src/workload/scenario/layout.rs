@@ -72,6 +72,9 @@ pub struct ProcessSpec {
     /// The time from the end of the workload to its SIGTERM, if it gets one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sigterm_after_ms: Option<u64>,
+    /// Whether it has an `upgrade` command.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_upgrade: bool,
 }
 
 impl ProcessSpec {

@@ -251,7 +251,7 @@ impl Scenario {
             .processes
             .iter()
             .filter(move |process| !(has_bin && process.is_background))
-            .map(|process| &process.command);
+            .flat_map(|process| [&process.command, &process.upgrade]);
         let of_steps = self.prepare.iter().map(|step| &step.command);
         let of_adapter = self.adapter.iter().map(|adapter| &adapter.command);
 

@@ -328,10 +328,14 @@ fn validate_tables(file: &mut TomlFile<'_>, scenario: &mut Scenario) {
         validate_process(&mut file.cursor(&format!("process.{index}")), process);
     }
     for (index, step) in scenario.prepare.iter().enumerate() {
-        validate_command(&mut file.cursor(&format!("prepare.{index}")), &step.command);
+        validate_command(
+            &mut file.cursor(&format!("prepare.{index}")),
+            "command",
+            &step.command,
+        );
     }
     if let Some(adapter) = &scenario.adapter {
-        validate_command(&mut file.cursor("adapter"), &adapter.command);
+        validate_command(&mut file.cursor("adapter"), "command", &adapter.command);
     }
 
     for (index, input) in scenario.files.iter_mut().enumerate() {
@@ -377,7 +381,8 @@ fn validate_client(file: &mut TomlFile<'_>, path: &str, client: &Client, workloa
 }
 
 fn validate_process(cursor: &mut TableCursor<'_, '_>, process: &Process) {
-    validate_command(cursor, &process.command);
+    validate_command(cursor, "command", &process.command);
+    validate_command(cursor, "upgrade", &process.upgrade);
     match &process.dir {
         Some(dir) => cursor.validate_relative_path("dir", dir),
         None => cursor.reject_keys(&["copy"], "a process without `dir`"),
@@ -391,7 +396,7 @@ fn validate_process(cursor: &mut TableCursor<'_, '_>, process: &Process) {
         cursor.reject_keys(&task_keys, "a background process");
     } else {
         cursor.reject_keys(
-            &["on_exit", "after", "sigterm_after_s"],
+            &["on_exit", "after", "sigterm_after_s", "upgrade"],
             "a foreground process",
         );
     }
@@ -406,13 +411,13 @@ fn validate_process(cursor: &mut TableCursor<'_, '_>, process: &Process) {
 }
 
 /// Reports a whole command line in one string, which no shell would split.
-fn validate_command(cursor: &mut TableCursor<'_, '_>, command: &[String]) {
+fn validate_command(cursor: &mut TableCursor<'_, '_>, key: &str, command: &[String]) {
     if let [word] = command
         && word.contains(' ')
         && !word.starts_with(['/', '.'])
     {
         let error = "write each word as a string of its own, or use [\"sh\", \"-c\", \"...\"]";
-        cursor.error("command", error);
+        cursor.error(key, error);
     }
 }
 

@@ -195,6 +195,7 @@ impl Scenario {
             on_exit,
             after: Vec::new(),
             sigterm_after_ms: process.sigterm_after_s.map(to_ms),
+            has_upgrade: !process.upgrade.is_empty(),
         });
     }
 

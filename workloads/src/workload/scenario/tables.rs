@@ -49,6 +49,9 @@ pub struct Process {
     /// The program and its arguments. Variables such as `{node}` and `{address}` are expanded.
     #[schemars(length(min = 1), extend("examples" = [["go", "run", "."]]))]
     pub command: Vec<String>,
+    /// The command that replaces `command` after an `upgrade` fault.
+    #[serde(default)]
+    pub upgrade: Vec<String>,
     /// A command that builds the program before any process starts. Its result is cached.
     #[serde(default)]
     pub build: Vec<String>,

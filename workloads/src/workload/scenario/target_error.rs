@@ -51,6 +51,15 @@ pub enum TargetError {
         /// The name of the host.
         host: String,
     },
+    /// This fault is aimed at a foreground process.
+    #[error("`{0}` applies only to background processes")]
+    NotInBackground(Fault),
+    /// An upgrade is aimed at this node, which has nothing to switch to.
+    #[error("{0} has no new version: add `upgrade = [...]` with its command to a [[process]]")]
+    NoUpgrade(String),
+    /// A wipe is aimed at this node, which has no disk of its own.
+    #[error("`wipe` needs a node with its own directory: remove `dir` from the processes of {0}")]
+    SharedDirectory(String),
     /// This endpoint is both ends of a link.
     #[error("`from` and `to` are both `{0}`: name two ends")]
     SameEnds(String),

@@ -165,6 +165,9 @@ impl Scenario {
             for word in &process.command {
                 add(&table, "command", word);
             }
+            for word in &process.upgrade {
+                add(&table, "upgrade", word);
+            }
             for word in &process.build {
                 add(&table, "build", word);
             }

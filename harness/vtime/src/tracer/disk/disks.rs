@@ -90,6 +90,10 @@ impl Disks {
         }
     }
 
+    pub(crate) fn remove(&mut self, root: &Path) {
+        self.by_root.remove(root.as_os_str());
+    }
+
     /// Makes all changes so far durable on every disk, at once.
     pub(crate) fn sync_all(&mut self) {
         for disk in self.by_root.values_mut() {

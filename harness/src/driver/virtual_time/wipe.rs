@@ -1,0 +1,56 @@
+//! Resets the directory of a node for the fault `wipe`.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::{fs, io};
+
+use results::run_dir::{make_writable, remove_tree};
+use tempfile::TempDir;
+use vtime::HIDDEN_PREFIX;
+use workloads::fault::Fault;
+
+use super::work_dirs::WorkDirs;
+use crate::plan::Plan;
+use crate::prepare::copy_tree;
+
+/// Copies of the files that nodes had before their first start, such as their configuration.
+pub(super) struct InitialFiles {
+    by_host: BTreeMap<usize, TempDir>,
+}
+
+impl InitialFiles {
+    /// Copies the directories that `plan` may wipe.
+    pub(super) fn save(plan: &Plan, work_dirs: &WorkDirs) -> io::Result<Self> {
+        let mut by_host = BTreeMap::new();
+        if plan
+            .faults
+            .iter()
+            .any(|planned| planned.fault == Fault::Wipe)
+        {
+            for host in plan.layout.eligible_nodes(Fault::Wipe).unwrap_or_default() {
+                let copy = tempfile::tempdir()?;
+                copy_tree(work_dirs.directory(host), copy.path())?;
+                by_host.insert(host, copy);
+            }
+        }
+        Ok(Self { by_host })
+    }
+
+    /// Resets `dir`, the directory of `host`. The harness's own files in it are kept.
+    pub(super) fn restore(&self, host: usize, dir: &Path) -> io::Result<()> {
+        let copy = self.by_host.get(&host).ok_or(io::ErrorKind::Unsupported)?;
+
+        make_writable(dir);
+        for entry in fs::read_dir(dir)? {
+            let entry = entry?;
+            if !entry
+                .file_name()
+                .to_string_lossy()
+                .starts_with(HIDDEN_PREFIX)
+            {
+                remove_tree(&entry.path())?;
+            }
+        }
+        copy_tree(copy.path(), dir)
+    }
+}
