@@ -14,7 +14,7 @@ use super::node_state::{NodeState, is_host_down};
 use super::recorder::Message;
 use super::restarts::POLL_INTERVAL_NS;
 use super::router::streams::Route;
-use super::{Engine, Output, Timer};
+use super::{Engine, Output, TimeNs, Timer};
 
 impl Engine<'_> {
     /// Carries out the actions of the nemesis, in order.
@@ -123,8 +123,23 @@ impl Engine<'_> {
             self.storm
                 .check_datagram(cx, &self.router, node, datagram, ops);
         }
+
+        let action = match event {
+            _ if !self.plan.watches_events() => None,
+            SocketEvent::Connect { .. } => Some("connect"),
+            SocketEvent::Accepted(_) => Some("accept"),
+            _ => None,
+        };
         self.connections
             .on_socket_event(cx, &mut self.router, &self.nodes[node], event);
+        if let Some(action) = action {
+            self.on_watched_event(node, action, self.cx.now_ns);
+        }
+    }
+
+    pub(super) fn on_watched_event(&mut self, node: usize, action: &str, end_ns: TimeNs) {
+        let actions = self.nemesis.on_event(&mut self.cx, node, action, end_ns);
+        self.apply_faults(actions);
     }
 
     /// Passes on the queued events of the connections, in order.

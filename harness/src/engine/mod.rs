@@ -117,6 +117,8 @@ pub enum Input<'a> {
     Socket(usize, SocketEvent),
     /// A node started a sync that completes at the given time.
     Sync(usize, TimeNs),
+    /// A node has made a call such as `rename log`, which completes at the given time.
+    FileEvent(usize, &'a str, TimeNs),
     /// Exploration has suspended a thread of a node for this long.
     Stall(usize, TimeNs),
     /// The changes that [`Output::LosePower`] undid.
@@ -213,6 +215,8 @@ pub struct Milestones {
     pub violation_ns: Option<TimeNs>,
     /// The time at which each fault stopped waiting for its trigger, by index in the plan.
     pub triggered_ns: BTreeMap<usize, TimeNs>,
+    /// The number of events with each name in the main phase, if the plan watches them.
+    pub event_counts: BTreeMap<String, u64>,
 }
 
 /// The check results of a finished run.
@@ -405,6 +409,7 @@ impl<'a> Engine<'a> {
             Input::Computing(node, computation) => self.on_node_computing(node, computation),
             Input::Socket(node, event) => self.on_socket_event(node, event),
             Input::Sync(node, end_ns) => self.nemesis.on_sync(cx, node, end_ns),
+            Input::FileEvent(node, action, end_ns) => self.on_watched_event(node, action, end_ns),
             Input::ChangesLost(node, changes) => nemesis::record_lost_changes(cx, node, &changes),
             Input::DiskFault(node, hit) => self.on_disk_hit(node, hit),
             Input::File(check, contents) => self.final_checks.on_file(cx, nodes, check, &contents),

@@ -84,6 +84,9 @@ const START_GRID_NS: TimeNs = 10 * NS_PER_MS;
 /// The delay after the first final pass. It doubles with every pass, up to the maximum.
 const INITIAL_BACKOFF_NS: TimeNs = 100 * NS_PER_MS;
 const MAX_BACKOFF_NS: TimeNs = 1000 * NS_PER_MS;
+/// The delay after a final task has failed. Each attempt starts a process, so it quadruples.
+const INITIAL_TASK_BACKOFF_NS: TimeNs = 500 * NS_PER_MS;
+
 /// Limit on the doublings of the delay, which keeps it from overflowing.
 const MAX_BACKOFF_DOUBLINGS: u32 = 8;
 /// The longest probation. It leaves time for several crashes after all excuses have expired.
@@ -226,6 +229,14 @@ impl Engine<'_> {
         }
 
         let have_tasks_ended = self.advance_tasks(TaskPhase::Test);
+        if have_tasks_ended && self.plan.waits_out_faults() {
+            self.nemesis.disarm();
+            // The servers may still have work that a long outage can break.
+            if self.nemesis.active().any(PlannedFault::is_drawn) {
+                return None;
+            }
+        }
+
         let is_finished = have_tasks_ended
             && self.clients.is_script_sent()
             && self.rollout.is_finished()
@@ -424,7 +435,12 @@ impl Engine<'_> {
         }
 
         let doublings = pass.pass.min(MAX_BACKOFF_DOUBLINGS);
-        let backoff_ns = (INITIAL_BACKOFF_NS << doublings).min(MAX_BACKOFF_NS);
+        let repeats_tasks = !self.plan.layout.has_shutdown() && !self.have_final_tasks_succeeded();
+        let backoff_ns = if repeats_tasks {
+            INITIAL_TASK_BACKOFF_NS << (2 * doublings)
+        } else {
+            (INITIAL_BACKOFF_NS << doublings).min(MAX_BACKOFF_NS)
+        };
         let at_ns = (self.cx.now_ns + backoff_ns)
             .min(pass.deadline_ns)
             .max(self.cx.now_ns);

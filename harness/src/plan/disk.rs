@@ -9,6 +9,7 @@ impl Plan {
     #[must_use]
     pub fn simulates_disks(&self) -> bool {
         self.can_lose_power()
+            || self.watches_events()
             || self
                 .faults
                 .iter()

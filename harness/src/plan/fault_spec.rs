@@ -51,6 +51,9 @@ fn pending_selection(fault: &PlannedFault) -> Option<Selection> {
     if fault.aim.selection.is_some() {
         return None;
     }
+    if let Some(event) = &fault.aim.event {
+        return Some(Selection::Event(event.name.clone()));
+    }
     if matches!(fault.trigger, Trigger::Message(_)) {
         return Some(Selection::Sender(None));
     }

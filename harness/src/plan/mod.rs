@@ -1,6 +1,7 @@
 //! The plan of a run: options, nodes and faults as data, stored before the run starts.
 
 mod disk;
+mod events;
 mod fault_spec;
 mod fork;
 mod liveness;
@@ -26,6 +27,7 @@ use workloads::random::Seed;
 use workloads::scenario::{Layout, ScenarioError, TargetError};
 use workloads::{LoadError, RunOptions, Scenario, resolve_scenario};
 
+pub use events::AwaitedEvent;
 pub use fork::Fork;
 pub use nemesis::{PlannedFault, Trigger, Until};
 pub use omitted_ops::OmittedOps;

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use workloads::RunOptions;
 use workloads::fault::{Fault, FaultAction, FaultSampler, Partition, SampledFault};
-use workloads::options::DEFAULT_NEMESIS_DELAY_MS;
+use workloads::options::{DEFAULT_NEMESIS_DELAY_MS, MAX_DURATION_S};
 use workloads::random::RandomStream;
 use workloads::scenario::ResponseCount;
 
@@ -54,7 +54,7 @@ impl PlannedFault {
     }
 
     /// Returns whether the nemesis has drawn the fault from the seed, for the main phase.
-    pub(super) fn is_drawn(&self) -> bool {
+    pub(crate) fn is_drawn(&self) -> bool {
         self.table.is_none() && !self.outlasts_main_phase()
     }
 
@@ -180,15 +180,22 @@ impl Plan {
             None => mean_gap_ns,
         };
 
+        // The start times of tests stand for packets, of which a long outage takes up no more.
+        let (last_end_ns, max_occupied_ns) = if self.waits_out_faults() {
+            (MAX_DURATION_S * NANOS_PER_SEC, 1.5 * mean_gap_ns)
+        } else {
+            (run_ns, run_ns)
+        };
+
         let mut faults = Vec::new();
         let mut begin_ns = random.next_f64() * mean_gap_ns;
         while begin_ns < run_ns * LAST_START_FRACTION {
             let length_ns = (0.5 + random.next_f64()) * mean_length_ns;
-            let end_ns = (begin_ns + length_ns).min(run_ns);
+            let end_ns = (begin_ns + length_ns).min(last_end_ns);
             faults.push(self.sample_timed_fault(kind, begin_ns, end_ns, random));
 
             let gap_ns = (0.5 + random.next_f64()) * mean_gap_ns;
-            begin_ns = end_ns + gap_ns;
+            begin_ns = end_ns.min(begin_ns + max_occupied_ns) + gap_ns;
         }
         faults
     }

@@ -8,10 +8,10 @@ use workloads::random::RandomStream;
 use workloads::scenario::{Transport, Victim};
 
 use super::nemesis::delay_scale;
-use super::{Plan, PlanError, PlannedFault, Trigger};
+use super::{AwaitedEvent, Plan, PlanError, PlannedFault, Trigger};
 
 /// The longest time between a rare message and its fault, at the default `nemesis_delay`.
-const MAX_REACTION_NS: f64 = 20e6;
+pub(super) const MAX_REACTION_NS: f64 = 20e6;
 
 /// The time after which a shape is rare again, as a multiple of the longest reaction time.
 const QUIET_FACTOR: f64 = 10.0;
@@ -25,6 +25,9 @@ pub struct Aim {
     pub is_at_leader: bool,
     /// The name of the only process that is killed or paused on each node.
     pub process: Option<String>,
+    /// The event that starts the fault and chooses its node.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub event: Option<AwaitedEvent>,
     /// The rule by which the engine has chosen the target. `None` in a plan.
     #[serde(skip)]
     pub selection: Option<Selection>,
@@ -57,7 +60,23 @@ impl Plan {
         }
 
         let mut random = self.seed.stream("faults/targets");
+        // Every third fault does not wait, because many events occur only during a recovery.
+        let mut waits = [true, true, false].into_iter().cycle();
         for fault in faults {
+            let mut choices = targets.clone();
+            choices.retain(|target| target.applies_to(fault.fault));
+
+            if let Some(name) = &self.options.nemesis_after
+                && fault.fault.can_follow_event()
+            {
+                let is_waiting = waits.next() == Some(true);
+                if is_waiting {
+                    let target = *random.choose(&choices).unwrap_or(&NemesisTarget::Node);
+                    self.await_event(fault, name, target, &mut random);
+                    continue;
+                }
+            }
+
             // A power loss that waits for a sync is already aimed at a critical step. Moving it to
             // the leader or to a message would miss the syncs of followers, such as their votes.
             let awaits_sync = matches!(fault.trigger, Trigger::Sync { .. });
@@ -65,8 +84,6 @@ impl Plan {
                 continue;
             }
 
-            let mut choices = targets.clone();
-            choices.retain(|target| target.applies_to(fault.fault));
             let target = *random.choose(&choices).unwrap_or(&NemesisTarget::Node);
             self.aim_fault(fault, target, &mut random);
         }

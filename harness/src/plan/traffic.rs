@@ -29,8 +29,13 @@ impl Plan {
         }
     }
 
+    /// Returns whether random faults last for their whole `nemesis_duration`, even beyond the tests.
+    pub(crate) fn waits_out_faults(&self) -> bool {
+        self.options.nemesis_duration.is_some() && self.layout.is_driven_by_tests()
+    }
+
     /// Returns the time in which a process must become ready, or a task must exit. A test also gets
-    /// the time for which faults may block it.
+    /// the time for which faults may block it, and as much again for its exponential backoff.
     pub(crate) fn timeout_ms(&self, process: usize) -> u64 {
         let timeout_ms = self.layout.processes[process].timeout_ms;
         if !self.layout.is_test(process) {
@@ -38,7 +43,7 @@ impl Plan {
         }
 
         let blocked_ms: u64 = self.faults.iter().map(PlannedFault::duration_ms).sum();
-        timeout_ms + blocked_ms
+        timeout_ms + 2 * blocked_ms
     }
 
     /// Returns the faults that wait for a packet, for use after the fork of another plan.

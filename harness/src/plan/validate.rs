@@ -68,6 +68,12 @@ impl Plan {
                 return Some(need);
             }
         }
+        if self.watches_events() {
+            return Some(VirtualTimeNeed {
+                feature: "`nemesis_after`",
+                remedy: "Remove it",
+            });
+        }
         if self.layout.has_shutdown() {
             return Some(VirtualTimeNeed {
                 feature: "`sigterm_after_s`",

@@ -1,12 +1,14 @@
-//! Runs a program to measure its heartbeat interval and election timeout.
+//! Runs a program to measure its timing, or to find the events at which faults can be aimed.
 
+use results::VerdictDocument;
 use workloads::RunOptions;
-use workloads::campaign::{Calibrator, Timing};
+use workloads::campaign::{Calibrator, Profile, Timing};
 use workloads::random::Seed;
 use workloads::resolve_scenario;
 
-use super::{ClockMode, RunError, RunLocation, RunRequest, run};
+use super::{ClockMode, RunError, RunLocation, RunRequest, run, run_with_probes};
 use crate::driver::cancellation::Cancellation;
+use crate::driver::virtual_time::Probes;
 use crate::program::Program;
 
 /// The cluster sizes that are tried, in order. A measurement needs a leader with two followers,
@@ -79,12 +81,7 @@ pub async fn calibrate(
         };
 
         let is_complete = verdict.is_complete();
-        if let Some(error) = verdict.error {
-            return Err(CalibrationError::Incomplete(error));
-        }
-        if verdict.machine_failed {
-            return Err(CalibrationError::Incomplete(verdict.summary));
-        }
+        check_harness(verdict)?;
 
         let timing = calibrator.finish();
         if timing.is_some() || !is_complete {
@@ -92,4 +89,55 @@ pub async fn calibrate(
         }
     }
     Ok(None)
+}
+
+/// Returns the profile of a scenario's programs in virtual time. It does not depend on the user's
+/// seed.
+pub(crate) async fn profile(
+    program: &Program,
+    options: &RunOptions,
+    stop: &mut Cancellation,
+) -> Result<Profile, CalibrationError> {
+    let scratch = tempfile::tempdir().map_err(RunError::Nodes)?;
+    let request = RunRequest {
+        program: program.clone(),
+        seed: Seed(0),
+        options: Profile::run_options(options),
+        clock: ClockMode::Virtual,
+        location: RunLocation::Exact(scratch.path().join("run")),
+        verify: false,
+    };
+    let mut plan = request.to_plan()?;
+    plan.watch_events();
+
+    let mut probes = Probes {
+        is_trial: true,
+        ..Probes::default()
+    };
+    let (verdict, milestones) = run_with_probes(
+        &plan,
+        program,
+        &request.location,
+        request.clock,
+        &mut |_| {},
+        stop,
+        &mut probes,
+    )
+    .await?;
+    let duration_s = verdict.stats.virtual_s.unwrap_or_default().max(1.0);
+    check_harness(verdict)?;
+
+    Ok(Profile {
+        event_counts: milestones.event_counts,
+        timeouts_s: probes.timeouts_s,
+        time_slices_per_s: probes.time_slices as f64 / duration_s,
+    })
+}
+
+fn check_harness(verdict: VerdictDocument) -> Result<(), CalibrationError> {
+    match verdict.error {
+        Some(error) => Err(CalibrationError::Incomplete(error)),
+        None if verdict.machine_failed => Err(CalibrationError::Incomplete(verdict.summary)),
+        None => Ok(()),
+    }
 }

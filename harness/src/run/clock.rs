@@ -91,6 +91,7 @@ pub(super) fn select_clock(
             Some(StartDate::Today) | None => vtime::DEFAULT_DATE_NS,
         },
         disks: plan.simulates_disks().then_some(plan.options.file_system),
+        watches_events: plan.watches_events(),
         ..Settings::default()
     };
 

@@ -63,6 +63,7 @@ use crate::program::{Program, program_argv};
 use crate::supervisor::NodeLimits;
 
 use builds::Builds;
+pub(crate) use calibrate::profile;
 pub use calibrate::{CalibrationError, calibrate};
 pub use clock::ClockMode;
 use clock::select_clock;

@@ -101,8 +101,8 @@ fn shortened_fault_is_reported() {
     let Some(env) = set_up() else { return };
     env.assert_prints(
         "splitbrain test long-outage/app.toml --seed 1 --nemesis kill --option nemesis_duration=60",
-        0,
-        "shorter than `nemesis_duration` (60 s)",
+        1,
+        "gave up",
     );
 
     env.assert_succeeds("(sed s/n2/n1/ scheduled/unused-link.toml; echo for_s = 60) > s.toml");

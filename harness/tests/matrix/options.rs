@@ -23,7 +23,7 @@ const DELAY: &str = "nemesis=[\"delay\"]";
 
 /// Every option, with a value, and another option without which it may be refused. The values are
 /// valid in both JSON and TOML.
-const OPTIONS: [(&str, &str, &str); 36] = [
+const OPTIONS: [(&str, &str, &str); 37] = [
     ("availability", "0.5", ""),
     ("concurrency", "3", ""),
     ("consistency_models", "\"linearizable\"", ""),
@@ -44,6 +44,7 @@ const OPTIONS: [(&str, &str, &str); 36] = [
     ("max_txn_length", "1", ""),
     ("max_writes_per_key", "1", ""),
     ("nemesis", "[\"pause\"]", ""),
+    ("nemesis_after", "\"sync\"", "nemesis=[\"pause\"]"),
     ("nemesis_delay", "50", DELAY),
     ("nemesis_duration", "0.05", DELAY),
     ("nemesis_interval", "0.1", DELAY),

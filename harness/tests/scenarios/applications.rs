@@ -102,7 +102,7 @@ fn final_task_is_repeated_until_recovery_is_over() {
     env.assert_prints(
         "splitbrain test s.toml --recovery 3",
         1,
-        "FAIL: ls: ... the last of 6 attempts",
+        "FAIL: ls: ... the last of 3 attempts",
     );
 }
 

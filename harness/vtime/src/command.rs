@@ -47,6 +47,9 @@ pub struct Settings {
     /// The file system that is simulated for `World::lose_power` and for disk faults, if any. Syncs
     /// then take virtual time, and every write is trapped.
     pub disks: Option<FileSystem>,
+    /// Whether to report [`EventKind::FileEvent`], which requires `disks`, and to record
+    /// `World::timeouts_s`.
+    pub watches_events: bool,
 }
 
 impl Default for Settings {
@@ -62,6 +65,7 @@ impl Default for Settings {
             lookahead_ns: 1_000_000,
             stagger_nodes: false,
             disks: None,
+            watches_events: false,
         }
     }
 }
@@ -120,6 +124,9 @@ pub enum EventKind {
     Stderr(Bytes),
     /// The node changed or synced files, with one line each. Requires [`Settings::disks`].
     FileOperations(String),
+    /// The node has made a call such as `rename log.*`, which completes at this time. Its thread has
+    /// yet to continue. Requires [`Settings::watches_events`].
+    FileEvent(String, TimeNs),
     /// Something happened at one of the node's sockets.
     Socket(SocketEvent),
     /// The node started a sync that completes at this time. Requires [`Settings::disks`].

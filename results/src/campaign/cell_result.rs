@@ -1,6 +1,6 @@
 //! The verdict of one cell of a campaign, computed from its runs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use checker::Verdict;
 use checker::formatting::truncate;
@@ -37,6 +37,11 @@ pub struct CellResult {
     /// The messages of the assertions that must be true at least once, but were so in no run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unsatisfied: Vec<String>,
+    /// The number of pairs of an event and a fault that the runs could aim at.
+    pub known_pairs: usize,
+    /// The pairs that have occurred in a run, such as `kill at redis: rename dump.rdb`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub tried_pairs: BTreeSet<String>,
     /// The planned runs that were not completed, as inclusive ranges of 1-based run numbers.
     /// With a time budget, it is empty unless the cell has no runs at all.
     pub not_done: Vec<[u32; 2]>,
@@ -88,6 +93,8 @@ impl CellResult {
             untested,
             lacks_faults: lacks_faults && !runs.is_empty(),
             unsatisfied: unsatisfied_assertions(&runs),
+            known_pairs: runs.iter().map(|run| run.pair_count).max().unwrap_or(0),
+            tried_pairs: tried_pairs(&runs),
             flaky: runs.iter().filter(|run| run.flaky).count(),
             not_done,
             failures: CellFailure::from_runs(&counted),
@@ -128,6 +135,13 @@ impl CellResult {
                 .collect();
             let list = truncate(&quoted.join(", "), MAX_ASSERTIONS_CHARS);
             parts.push(format!("never satisfied: {list}"));
+        }
+        if self.known_pairs > 0 {
+            parts.push(format!(
+                "tried {} of {} pairs of event and fault",
+                self.tried_pairs.len(),
+                self.known_pairs
+            ));
         }
         parts.join("; ")
     }
@@ -170,6 +184,16 @@ fn has_enough_coverage(cell: &Cell, runs: &[&RunRecord]) -> bool {
         }
     }
     10 * decided >= relevant.max(1)
+}
+
+fn tried_pairs(runs: &[&RunRecord]) -> BTreeSet<String> {
+    let mut pairs = BTreeSet::new();
+    for run in runs {
+        if let Some(event) = &run.event {
+            pairs.insert(format!("{} at {event}", run.faults.join(", ")));
+        }
+    }
+    pairs
 }
 
 fn unsatisfied_assertions(runs: &[&RunRecord]) -> Vec<String> {

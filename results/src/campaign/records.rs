@@ -276,6 +276,12 @@ pub struct RunRecord {
     /// The assertions in the programs, and whether the run has satisfied each.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub assertions: BTreeMap<String, bool>,
+    /// The event that the faults have followed, if they were aimed at one and it has occurred.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub event: Option<String>,
+    /// The number of pairs of an event and a fault that the run was chosen from.
+    #[serde(default)]
+    pub pair_count: usize,
     /// The hash of the journal, if the run is deterministic.
     pub journal_hash: String,
     /// The wall-clock duration of the run, in milliseconds.

@@ -97,6 +97,7 @@ fn default_control(given: &RunOptions, expected: Verdict) -> Option<MatrixCell> 
         swarm_testing: bug.fails.is_none(),
         fixed_options: None,
         timing: Timing::default(),
+        profile: None,
         planned_runs: if must_fail {
             KNOWN_BAD_RUNS
         } else {

@@ -4,6 +4,7 @@
 //! - `parse` reads the campaign file, and `matrix` expands its `[[run]]` tables.
 //! - `controls` adds the known-good and known-bad programs that serve as a self-check.
 //! - `plan` defines the runs.
+//! - `swarm` and `search` draw their options, based on `calibration` and `profile`.
 //! - `schedule` decides their order, which does not affect their results.
 
 mod calibration;
@@ -11,7 +12,9 @@ mod controls;
 mod matrix;
 mod parse;
 mod plan;
+mod profile;
 mod schedule;
+mod search;
 mod swarm;
 #[cfg(test)]
 mod tests;
@@ -19,4 +22,5 @@ mod tests;
 pub use calibration::{Calibrator, Timing};
 pub use parse::schema;
 pub use plan::{Campaign, MatrixCell, PlannedRun, ProgramSpec};
+pub use profile::Profile;
 pub use schedule::CampaignScheduler;

@@ -287,6 +287,7 @@ impl CampaignSection {
             variant: variant.label.clone(),
             fixed_options: variant.fixed_options.clone(),
             timing: Timing::default(),
+            profile: None,
             control,
             swarm_testing: self.swarm.unwrap_or(true),
             planned_runs: 0,
@@ -301,6 +302,10 @@ impl CampaignSection {
             let scenario = resolve_scenario(&options).expect("the matrix has loaded it");
             let mut keys = BTreeSet::new();
             keys.extend(scenario.option_keys());
+            if scenario.has_network() {
+                // Runs with long outages extend these.
+                keys.retain(|key| key != "time_limit" && key != "recovery");
+            }
             keys.extend(matrix.0.keys().cloned());
 
             if scenario.has_only_tasks() {

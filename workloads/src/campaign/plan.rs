@@ -7,11 +7,13 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::{Timing, swarm};
+use super::search::Search;
+use super::{Profile, Timing, swarm};
 use crate::fault::Fault;
 use crate::loader::scenarios::resolve_scenario;
 use crate::options::RunOptions;
 use crate::random::Seed;
+use crate::workload::scenario::Scenario;
 
 /// Number of hexadecimal digits in a run ID.
 const ID_DIGITS: usize = 16;
@@ -74,6 +76,8 @@ pub struct MatrixCell {
     pub fixed_options: Option<BTreeSet<String>>,
     /// The program's timing, to which the drawn options are adapted.
     pub timing: Timing,
+    /// The events and timeouts at which faults are aimed, once they have been measured.
+    pub profile: Option<Profile>,
     /// Number of runs.
     pub planned_runs: u32,
 }
@@ -108,19 +112,36 @@ impl MatrixCell {
         json!(key).to_string()
     }
 
+    /// Returns whether the runs need a [`Profile`], rather than a [`Timing`].
+    #[must_use]
+    pub fn needs_profile(&self) -> bool {
+        let has_network = resolve_scenario(&self.options).is_ok_and(Scenario::has_network);
+        has_network && self.fixed_options.is_some() && !self.options.nemesis.is_empty()
+    }
+
+    /// Returns whether the user has set an option, so that runs do not draw it.
+    pub(super) fn is_fixed(&self, key: &str) -> bool {
+        // `nemesis` lists the faults to choose from.
+        let is_choice = key == "nemesis" && self.swarm_testing;
+        !is_choice
+            && self
+                .fixed_options
+                .as_ref()
+                .is_none_or(|keys| keys.contains(key))
+    }
+
     /// Returns the options of the run with this seed.
     #[must_use]
     pub fn draw_options(&self, seed: Seed) -> RunOptions {
         let mut options = self.options.clone();
-        let Some(fixed) = &self.fixed_options else {
+        if self.fixed_options.is_none() {
             if self.swarm_testing {
                 options.nemesis = swarm::draw_subset(seed, &options.nemesis);
             }
             return options;
-        };
+        }
 
-        // `nemesis` lists the faults to choose from, so it is never fixed.
-        let is_fixed = |key: &str| fixed.contains(key) && (key != "nemesis" || !self.swarm_testing);
+        let is_fixed = |key: &str| self.is_fixed(key);
         let scenario = resolve_scenario(&self.options).expect("the campaign has loaded it");
         if !swarm::accepts_any_load(scenario) {
             let drawn = swarm::draw_faults(seed, &options, self.timing);
@@ -153,6 +174,10 @@ impl Campaign {
         let cell = &self.cells[cell];
         let seed = self.seed.nth(number.into());
         let mut options = cell.draw_options(seed);
+        if let Some(search) = Search::new(cell, self.seed) {
+            let drawn = search.draw(number, options.clone());
+            options = options.overriding(&drawn, &|key| cell.is_fixed(key));
+        }
 
         // The last run also gets the faults that no run has drawn.
         let is_last = number + 1 == cell.planned_runs;
@@ -170,6 +195,12 @@ impl Campaign {
             seed,
             options,
         }
+    }
+
+    /// Returns the number of pairs of an event and a fault that the runs of a cell can try.
+    #[must_use]
+    pub fn pair_count(&self, cell: usize) -> usize {
+        Search::new(&self.cells[cell], self.seed).map_or(0, |search| search.pairs().len())
     }
 
     /// Returns whether any run of `cell` draws `fault`.

@@ -105,7 +105,7 @@ fn draw_explore(random: &mut RandomStream) -> Option<u32> {
 }
 
 /// Draws one of `choices`, each with the same probability.
-fn draw_one<T: Copy>(random: &mut RandomStream, choices: &[T]) -> T {
+pub(super) fn draw_one<T: Copy>(random: &mut RandomStream, choices: &[T]) -> T {
     choices[random.below(choices.len() as u64) as usize]
 }
 
@@ -144,7 +144,7 @@ fn draw_node_targets(random: &mut RandomStream) -> Vec<NemesisTarget> {
     targets
 }
 
-fn log_uniform(random: &mut RandomStream, low: f64, high: f64) -> f64 {
+pub(super) fn log_uniform(random: &mut RandomStream, low: f64, high: f64) -> f64 {
     round(low * (high / low).powf(random.next_f64()))
 }
 

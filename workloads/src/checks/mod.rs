@@ -21,6 +21,7 @@ pub(crate) mod side_channel;
 mod stale_responses;
 mod stats;
 
+pub use coverage::has_aimed_fault;
 pub(crate) use guarantee::MAX_STEPS;
 pub use panic_guard::{CaughtPanic, catch_panic};
 pub use self_reports::{satisfied_assertions, worst_self_report};

@@ -153,6 +153,12 @@ impl Fault {
         self.definition().scope == FaultScope::ProcessesOrClients
     }
 
+    /// Returns whether the fault can wait for an event, and then hit the node that it occurs on.
+    #[must_use]
+    pub fn can_follow_event(self) -> bool {
+        self.has_target() && self.repeats() && !self.damages_disk() && !self.is_disk_fault()
+    }
+
     /// Returns whether the fault holds back a rare message if it is aimed at the sender.
     #[must_use]
     pub fn can_hold_message(self) -> bool {

@@ -147,6 +147,8 @@ pub enum Selection {
     BusiestNode,
     /// The sender of a rare message. Holds that message once it has been sent.
     Sender(Option<TriggerMessage>),
+    /// The node on which the event with this name occurs, such as `redis: rename dump.rdb`.
+    Event(String),
 }
 
 /// The message that triggered a fault.
@@ -192,6 +194,8 @@ impl FaultSpec {
             Some(Selection::Leader) if nodes.is_empty() => "the leader".to_owned(),
             Some(Selection::Leader) => format!("{names} (the leader)"),
             Some(Selection::BusiestNode) => format!("{names} (the busiest node)"),
+            Some(Selection::Event(event)) if nodes.is_empty() => format!("at the next `{event}`"),
+            Some(Selection::Event(event)) => format!("{names} (at `{event}`)"),
             Some(Selection::Sender(None)) => "the sender".to_owned(),
             Some(Selection::Sender(Some(TriggerMessage { id, kind }))) => {
                 format!("{names} (after it sent {kind}, message {id})")

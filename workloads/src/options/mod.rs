@@ -77,6 +77,10 @@ pub struct RunOptions {
     /// The targets from which each fault draws its own. Defaults to `node`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub nemesis_target: Vec<NemesisTarget>,
+    /// Make two of three faults wait for an event of a node whose name contains this text, such as
+    /// `rename`, `sync wal` or `connect` (virtual time only).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub nemesis_after: Option<String>,
     /// Cut the power to all nodes during the Nth sync of the main phase (virtual time only). With
     /// 0, syncs are only counted.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -155,6 +159,7 @@ impl Default for RunOptions {
             nemesis_delay: None,
             liveness: None,
             nemesis_target: Vec::new(),
+            nemesis_after: None,
             power_at_sync: None,
             unsynced_boot: false,
             file_system: FileSystem::Ext4,

@@ -1,22 +1,23 @@
 //! Executes the runs of a campaign in parallel, with support for resuming and sharding.
 //!
 //! - `plan`: the cells of the campaign, and the hash that identifies them.
+//! - `calibration`: measures the programs before the first run.
 //! - `directory`: loads, merges and finalizes the results.
 //! - `tasks`: the work of one worker.
 //! - `shard`: detects the shard of a CI job.
 
+mod calibration;
 mod directory;
 mod plan;
 mod shard;
 mod tasks;
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
 use checker::Verdict;
 use checker::formatting::pluralize;
-use results::Exit;
+
 use results::campaign::{
     CAMPAIGN_FILE, CampaignDir, CampaignDocument, Manifest, RUNS_DIR, Records, RunRecord,
 };
@@ -24,19 +25,18 @@ use results::outcome::CommandOutcome;
 use results::run_dir::{DirLock, read_json};
 use sandbox::lookup;
 use serde_json::json;
-use workloads::campaign::{CampaignScheduler, Timing};
-use workloads::resolve_scenario;
-use workloads::scenario::TaskPhase;
+use workloads::campaign::CampaignScheduler;
 
 use super::EventLog;
 use super::error::FatalError;
 use super::executor::{Batch, Executor, ProgressLine, TaskResult, WorkerError};
 use super::store::result_dir;
 use crate::program::Program;
+pub(crate) use calibration::CalibrationTask;
 pub(crate) use directory::{CampaignPaths, merge};
 pub(crate) use plan::CampaignPlan;
 pub(crate) use shard::detect_shard;
-pub(crate) use tasks::{CalibrationTask, RunTask};
+pub(crate) use tasks::RunTask;
 
 /// A shard of a campaign that is ready to run.
 pub(crate) struct CampaignRequest<'a> {
@@ -90,7 +90,7 @@ pub(crate) fn run(
             .info("The runs use real time, so a failure may not replay.");
     }
     let runs_dir = path.join(RUNS_DIR);
-    calibrate(&mut request, &runs_dir, executor)?;
+    calibration::calibrate(&mut request, &runs_dir, executor)?;
 
     let mut progress = executor.reporter.progress("runs");
     progress.set_total(schedule.remaining(), time_limit);
@@ -140,53 +140,6 @@ fn build_schedule(
     CampaignScheduler::new(&plan.campaign, is_due, has_failed_before)
 }
 
-/// Measures the timing of the programs whose runs draw their own options, once for each workload.
-fn calibrate(
-    request: &mut CampaignRequest<'_>,
-    dir: &Path,
-    executor: &mut Executor,
-) -> Result<(), FatalError> {
-    let campaign = &mut request.plan.campaign;
-    let mut groups: BTreeMap<_, Vec<usize>> = BTreeMap::new();
-    for (index, cell) in campaign.cells.iter().enumerate() {
-        // The faults of a user's tests follow their traffic, and not the clock.
-        let has_tests = resolve_scenario(&cell.options)
-            .is_ok_and(|scenario| scenario.has_phase(TaskPhase::Test));
-        if cell.fixed_options.is_some() && !has_tests {
-            let key = (cell.program.name.clone(), cell.options.workload.clone());
-            groups.entry(key).or_default().push(index);
-        }
-    }
-
-    let tasks = groups.values().map(|cells| CalibrationTask {
-        program: request.programs[cells[0]].clone(),
-        options: campaign.plan_run(cells[0], 0).options,
-        clock: request.plan.clock,
-    });
-    let Some(results) = executor.run_all(dir, tasks.collect())? else {
-        return Ok(());
-    };
-
-    for ((key, cells), result) in groups.into_iter().zip(results) {
-        let (name, _workload) = key;
-        // With the default timing, the campaign could test a slow program too weakly and pass.
-        let timing =
-            result.map_err(|error| FatalError::new(Exit::Internal, format!("{name}: {error}")))?;
-        let message = match timing {
-            Some(timing) => format!("{name}: {timing}."),
-            None => format!(
-                "{name}: no election was measured, so the runs assume {}.",
-                Timing::default()
-            ),
-        };
-        executor.reporter.info(&message);
-        for cell in cells {
-            campaign.cells[cell].timing = timing.unwrap_or_default();
-        }
-    }
-    Ok(())
-}
-
 /// The runs that are due. Each one that starts gets a record, unless a signal or an error leaves
 /// the whole campaign unfinished.
 struct RunBatch<'a> {
@@ -232,6 +185,8 @@ impl Batch for RunBatch<'_> {
                 .iter()
                 .map(ToString::to_string)
                 .collect(),
+            event: run.options.nemesis_after.clone(),
+            pair_count: plan.campaign.pair_count(cell),
             ..RunRecord::default()
         };
         let task = RunTask {

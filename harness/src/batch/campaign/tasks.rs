@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use checker::Verdict;
+use results::VerdictDocument;
 use results::campaign::RunRecord;
 use results::document::MACHINE_OR_PROGRAM;
 use results::outcome::CommandOutcome;
@@ -12,11 +13,10 @@ use results::quote::escape_and_truncate_end;
 use results::run_dir::{
     SCENARIO_FILE, VERDICT_FILE, WORKLOAD_FILE, read_verdict, remove_tree, write_verdict,
 };
-use results::{Exit, VerdictDocument};
 use sandbox::lookup;
 use serde::{Deserialize, Serialize};
 use workloads::RunOptions;
-use workloads::campaign::Timing;
+
 use workloads::random::Seed;
 
 use crate::batch::MAX_SUMMARY_CHARS;
@@ -34,27 +34,6 @@ const SHRINK_LIMITS: SearchLimits = SearchLimits {
     max_runs: 200,
     timeout: Duration::from_secs(60),
 };
-
-/// The measurement of a program's timing.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct CalibrationTask {
-    pub(super) program: Program,
-    pub(super) options: RunOptions,
-    pub(super) clock: ClockMode,
-}
-
-impl Task for CalibrationTask {
-    const KIND: &'static str = "calibration";
-    type Notice = ();
-    type Output = Option<Timing>;
-
-    fn execute(self, _: &Path, executor: &mut Executor) -> Result<Option<Timing>, FatalError> {
-        let timing = executor.block_on(async |stop| {
-            run::calibrate(&self.program, &self.options, self.clock, stop).await
-        });
-        timing.map_err(|error| FatalError::new(Exit::Internal, error.to_string()))
-    }
-}
 
 /// One run of a campaign.
 #[derive(Serialize, Deserialize)]
@@ -149,6 +128,7 @@ pub(super) fn record_worker_failure(planned: RunRecord, error: &WorkerError) -> 
     RunRecord {
         verdict: Verdict::Unknown,
         machine_failed: true,
+        event: None,
         cause: MACHINE_OR_PROGRAM.to_owned(),
         summary: escape_and_truncate_end(&error.to_string(), MAX_SUMMARY_CHARS),
         ..planned
@@ -176,6 +156,9 @@ fn complete_record(planned: RunRecord, run: VerdictDocument, flaky: bool) -> Run
         },
         anomalies,
         assertions: workloads::checks::satisfied_assertions(&run.checks),
+        event: planned
+            .event
+            .filter(|_| workloads::checks::has_aimed_fault(&run.checks)),
         wall_ms: (run.stats.wall_s * 1e3) as u64,
         journal_hash: if run.replayable {
             run.journal_hash

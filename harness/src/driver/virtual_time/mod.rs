@@ -42,6 +42,10 @@ pub(crate) struct Probes {
     pub(crate) stacks: Option<NodeStacks>,
     /// The switches that exploration made in a run that failed, oldest first.
     pub(crate) switches: Vec<ThreadSwitch>,
+    /// The timeouts that the programs have set, in seconds, if the plan watches events.
+    pub(crate) timeouts_s: Vec<u64>,
+    /// The number of times that a thread has run.
+    pub(crate) time_slices: u64,
 }
 
 impl Probes {
@@ -84,6 +88,8 @@ pub(crate) async fn run(
 
     let is_graceful = stop.reason.is_none() && driver.ends_gracefully();
     let (mut backend, outcome) = driver.finish();
+    backend.probes.timeouts_s = backend.world.timeouts_s().iter().copied().collect();
+    backend.probes.time_slices = backend.world.stats().time_slices;
     if !stop.is_interrupted() {
         if let Some(node) = find_hung_node(&outcome, &spec.plan.layout.ids) {
             backend.world.break_into_gdb();
@@ -310,6 +316,9 @@ impl Driver<'_, VirtualBackend<'_>> {
             }
             EventKind::Stderr(_) | EventKind::FileOperations(_) => {
                 unreachable!("`write_log` has taken the event")
+            }
+            EventKind::FileEvent(action, end_ns) => {
+                self.step(Input::FileEvent(node, &action, end_ns))
             }
             EventKind::DiskFault(hit) => self.step(Input::DiskFault(node, hit)),
             EventKind::Stall(duration_ns) => self.step(Input::Stall(node, duration_ns)),

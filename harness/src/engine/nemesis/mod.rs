@@ -2,7 +2,7 @@
 //!
 //! - `effects`: the actions that inject and heal each fault.
 //! - `power`: faults that wait for a sync, and the record of what a power loss undid.
-//! - `triggers`: faults that wait for a rare message.
+//! - `triggers`: faults that wait for a rare message or an event.
 
 mod effects;
 mod power;
@@ -20,7 +20,7 @@ use super::ids::FaultId;
 use super::recorder::Message;
 use super::router::streams::Route;
 use super::{Output, TimeNs, Timer};
-use crate::plan::{Plan, PlannedFault, Trigger, Until};
+use crate::plan::{AwaitedEvent, Plan, PlannedFault, Trigger, Until};
 pub(super) use power::record_lost_changes;
 
 /// A change to the network or to a process that the engine must make.
@@ -69,6 +69,8 @@ pub(super) struct Nemesis<'a> {
     /// The number of packets since a test first sent or received one.
     packets: u64,
     awaited_packets: BTreeSet<AwaitedPacket>,
+    /// The faults that wait for an event, oldest first.
+    awaited_events: Vec<(FaultId, &'a AwaitedEvent)>,
     syncs: power::SyncCounter,
     triggers: triggers::Triggers,
 }
@@ -116,6 +118,7 @@ impl<'a> Nemesis<'a> {
             healed_ns: 0,
             packets: 0,
             awaited_packets: BTreeSet::new(),
+            awaited_events: Vec::new(),
             syncs: power::SyncCounter::default(),
             triggers: triggers::Triggers::new(plan),
         }
@@ -288,6 +291,12 @@ impl<'a> Nemesis<'a> {
         }
     }
 
+    /// Gives up the faults that still wait for a packet or an event.
+    pub(super) fn disarm(&mut self) {
+        self.awaited_packets.clear();
+        self.awaited_events.clear();
+    }
+
     fn await_responses(&mut self, fault: FaultId, responses: &'a ResponseCount) {
         self.countdowns.push(Countdown {
             fault,
@@ -333,6 +342,13 @@ impl<'a> Nemesis<'a> {
         if !is_allowed || self.started.contains(&id) {
             return Vec::new();
         }
+        if let Some(event) = &self.plan.faults[id.0].aim.event
+            && !self.aimed.contains_key(&id)
+        {
+            self.awaited_events.push((id, event));
+            return Vec::new();
+        }
+
         schedule_end(cx, id);
         self.inject(cx, id)
     }

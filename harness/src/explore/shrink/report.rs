@@ -64,6 +64,9 @@ fn describe_end(fault: &PlannedFault) -> String {
         (Until::Recovery, Trigger::Sync { .. } | Trigger::Message(_) | Trigger::Packet { .. }) => {
             format!("{} later", format_time(fault.end_ns - fault.begin_ns))
         }
+        _ if fault.aim.event.is_some() => {
+            format!("{} later", format_time(fault.end_ns - fault.begin_ns))
+        }
         (Until::Elapsed | Until::Recovery, _) => format_time(fault.end_ns),
     }
 }

@@ -7,6 +7,7 @@ pub(crate) mod clock;
 pub(crate) mod determinism;
 pub(crate) mod disk;
 pub(crate) mod entropy;
+pub(crate) mod event_names;
 pub(crate) mod files;
 pub(crate) mod footprint;
 pub(crate) mod futex;

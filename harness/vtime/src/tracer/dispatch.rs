@@ -213,8 +213,12 @@ impl World {
         thread.blocked_at_ns = Some(now_ns);
         thread.blocked_in = thread.registers.syscall_number();
 
-        if !is_retry && wait != WaitReason::Disk {
-            deadline_ns = deadline_ns.map(add_timer_slack);
+        if !is_retry
+            && wait != WaitReason::Disk
+            && let Some(requested_ns) = deadline_ns
+        {
+            self.record_timeout(id, requested_ns);
+            deadline_ns = Some(add_timer_slack(requested_ns));
         }
         self.park(id, wait, deadline_ns);
         if is_retry {

@@ -74,6 +74,7 @@ mod tasks;
 mod time;
 mod tmp;
 mod waits;
+mod watch;
 mod watchdog;
 
 use crate::command::{Error, Settings, TimeNs};
@@ -91,6 +92,7 @@ use machine::Machine;
 use network::Network;
 use nodes::Nodes;
 use state::{Process, Thread, ThreadId, TimerKey};
+use std::collections::BTreeSet;
 use tasks::Tasks;
 use watchdog::Watchdog;
 
@@ -117,6 +119,10 @@ pub struct World {
     diagnostics: Diagnostics,
     failures: Failures,
     stats: Stats,
+    /// See [`World::timeouts_s`].
+    timeouts_s: BTreeSet<u64>,
+    /// The time until which the current system call waits after it has changed a file.
+    change_wait_ns: Option<TimeNs>,
     watchdog: Watchdog,
     pub(crate) machine: Machine,
 }
@@ -159,6 +165,8 @@ impl World {
             diagnostics: Diagnostics::default(),
             failures: Failures::default(),
             stats: Stats::default(),
+            timeouts_s: BTreeSet::new(),
+            change_wait_ns: None,
             settings,
             watchdog,
             machine,

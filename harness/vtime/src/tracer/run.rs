@@ -124,6 +124,9 @@ impl World {
             if !node.stderr_buffer.is_empty() {
                 emit(EventKind::Stderr(node.stderr_buffer.split().freeze()));
             }
+            for (name, end_ns) in node.file_events.drain(..) {
+                emit(EventKind::FileEvent(name, end_ns));
+            }
             for end_ns in self.disks.drain_syncs(index) {
                 emit(EventKind::Sync(end_ns));
             }

@@ -7,7 +7,7 @@ use checker::formatting::{format_list, pluralize};
 use hardware::DiskHit;
 
 use crate::event::{Event, FaultEvent, MessageEvent, MessageNote, NodeEvent, NodeEventKind};
-use crate::fault::{FailureMode, Fault, FaultEffect, FaultSpec, LinkFault};
+use crate::fault::{FailureMode, Fault, FaultEffect, FaultSpec, LinkFault, Selection};
 use crate::options::RunOptions;
 use crate::rules::RawFields;
 use crate::timeline::PermanentFaults;
@@ -42,6 +42,10 @@ pub(super) struct FaultCoverage {
     /// The IDs of the disk faults that have not touched a file yet.
     idle_disk_faults: BTreeSet<usize>,
     has_hit_text_log: bool,
+    /// Whether `nemesis_after` is set, and no fault has followed such an event.
+    awaits_event: bool,
+    /// The number of faults that have followed an event.
+    pub(super) aimed_count: usize,
     started: usize,
     /// The faults that take effect if work follows, by ID.
     pending: BTreeMap<usize, FaultClass>,
@@ -103,6 +107,7 @@ impl FaultCoverage {
             allows_unused_links: scenario.may_avoid_links,
             unused_links: required_links(scenario),
             has_clients: !layout.clients.is_empty(),
+            awaits_event: options.nemesis_after.is_some(),
             silent_nodes: Some(nodes),
             lacks_datagrams: layout.transport != Some(Transport::Stdio),
             allows_silence: layout.transport == Some(Transport::Stdio),
@@ -195,6 +200,10 @@ impl FaultCoverage {
             };
             self.pending.insert(fault.id, class);
             self.started += 1;
+            if let Some(Selection::Event(_)) = fault.spec.selection {
+                self.awaits_event = false;
+                self.aimed_count += 1;
+            }
         } else if !self.has_invoked {
             self.pending.remove(&fault.id);
         } else if let Some(class) = self.pending.get_mut(&fault.id) {
@@ -287,6 +296,12 @@ impl FaultCoverage {
 
     /// Returns the reason and the remedy if no fault took effect.
     pub(super) fn find_gap(&self) -> Option<&'static str> {
+        if self.awaits_event {
+            return Some(
+                "no event matched `nemesis_after` while a fault waited. The events are `connect`, \
+                 `accept`, and the `create`, `rename`, `remove`, `truncate` or `sync` of a file.",
+            );
+        }
         if !self.counts().is_empty() {
             return None;
         }

@@ -24,6 +24,9 @@ use faults::FaultCoverage;
 
 const NAME: &str = "coverage";
 
+/// The statistic that counts the faults which have followed an event.
+const AIMED_STAT: &str = "aimed_faults";
+
 /// A run must complete this percentage of its operations, or else [`ENOUGH_OPS`] of them.
 const MIN_COMPLETED_PERCENT: u64 = 10;
 
@@ -200,7 +203,10 @@ impl<'a> Coverage<'a> {
         };
 
         let faults: usize = self.faults.counts().values().sum();
-        let result = result.with_category(CheckCategory::Setup);
+        let mut result = result.with_category(CheckCategory::Setup);
+        if self.faults.aimed_count > 0 {
+            result = result.with_stat(AIMED_STAT, self.faults.aimed_count);
+        }
         Some(result.with_stat("faults", faults))
     }
 
@@ -222,6 +228,14 @@ impl<'a> Coverage<'a> {
         }
         text + &self.omissions
     }
+}
+
+/// Returns whether a fault has followed an event of `nemesis_after` in a run with these checks.
+#[must_use]
+pub fn has_aimed_fault(checks: &[CheckResult]) -> bool {
+    checks
+        .iter()
+        .any(|check| check.stats.get(AIMED_STAT).is_some())
 }
 
 /// Returns whether identical nodes must share their data, but the only client uses one of them. The

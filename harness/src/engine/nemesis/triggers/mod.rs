@@ -1,7 +1,9 @@
 //! Faults that react to the messages between nodes, without knowledge of their protocol.
 //!
+//! - `events`: does the same for file operations and connections.
 //! - `shape`: tells the steps of a protocol apart.
 
+mod events;
 mod shape;
 
 use std::collections::{BTreeMap, VecDeque};

@@ -45,6 +45,7 @@ pub(crate) fn dispatch(world: &mut World, id: ThreadId, is_retry: bool) -> Sysca
 
     let row = table::row(call.number);
     let action = choose_action(world, &call, row);
+    let change_wait_ns = world.change_wait_ns.take();
     match action {
         // `World::on_clone` counts the call.
         SyscallAction::Fork => return action,
@@ -71,11 +72,13 @@ pub(crate) fn dispatch(world: &mut World, id: ThreadId, is_retry: bool) -> Sysca
     }
 
     world.count_syscall(id, &call.given_path);
-    match action {
-        SyscallAction::PassThrough => call.pass_with_args(world, call.args, Fixups::default()),
-        SyscallAction::PassWithFixups(fixups) => call.pass_with_args(world, call.args, fixups),
-        _ => action,
-    }
+    let mut fixups = match action {
+        SyscallAction::PassThrough => Fixups::default(),
+        SyscallAction::PassWithFixups(fixups) => fixups,
+        _ => return action,
+    };
+    fixups.disk_wait_ns = fixups.disk_wait_ns.or(change_wait_ns);
+    call.pass_with_args(world, call.args, fixups)
 }
 
 fn choose_action(world: &mut World, call: &Syscall, row: &Row) -> SyscallAction {

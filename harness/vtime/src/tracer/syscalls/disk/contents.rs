@@ -208,6 +208,7 @@ pub(super) fn truncate(world: &mut World, call: &Syscall) -> Option<Outcome> {
     if len > MAX_FILE_BYTES {
         return None;
     }
+    world.record_file_change(call.thread, "truncate", &target.file.path);
     let line = format_args!("truncate {:?} to {len} bytes", target.file.path);
     target.change_layout(world, &[Change::SetLen(len)], None, line)
 }

@@ -91,6 +91,8 @@ impl Request<'_> {
         let link = PathBuf::from(format!("/proc/self/fd/{}", file.as_raw_fd()));
         let metadata = file.metadata().ok()?;
 
+        self.world
+            .record_file_change(self.call.thread, "truncate", &path);
         let node = self.node();
         let disk = self.world.disk(node);
         disk.log(node, format_args!("truncate {path:?} to {len} bytes"));
@@ -162,7 +164,17 @@ impl Request<'_> {
     fn record(&mut self, change: io::Result<EntryChange>) -> Option<()> {
         let node = self.node();
         match self.world.failures.check_resources(change) {
-            Some(change) => self.world.disk(node).before_entry_change(node, change),
+            Some(change) => {
+                let (verb, path) = match &change {
+                    EntryChange::Create(path) | EntryChange::Link(path) => ("create", path),
+                    EntryChange::Remove(path, _) => ("remove", path),
+                    EntryChange::Rename { to, .. } | EntryChange::Exchange([_, to], _) => {
+                        ("rename", to)
+                    }
+                };
+                self.world.record_file_change(self.call.thread, verb, path);
+                self.world.disk(node).before_entry_change(node, change);
+            }
             None => self.world.disk(node).model.commit_all(),
         }
         Some(())

@@ -212,6 +212,7 @@ pub(super) fn sync(
             node,
             format_args!("{name} {shown_path:?} (takes {duration_us} µs)"),
         );
+        world.record_file_event(call.thread, "sync", shown_path, synced_ns);
         end_ns = end_ns.max(Some(synced_ns));
     }
 

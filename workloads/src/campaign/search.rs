@@ -1,0 +1,216 @@
+//! The search for bugs in servers and applications. Three kinds of run take turns:
+//!
+//! - Short faults at random times, as in `swarm`.
+//! - Long outages, which outlast leases and watchdogs.
+//! - Faults just after an event, such as a rename (Gao et al., *Coverage Guided Fault Injection for
+//!   Cloud Systems*, 2023).
+//!
+//! The last two go through a shuffled list, so that no choice repeats before all have been tried.
+//! Each run therefore depends only on its number, and not on the results of the others.
+
+use super::calibration::round;
+use super::plan::MatrixCell;
+use super::profile::Profile;
+use super::swarm::{draw_one, log_uniform};
+use crate::fault::{Drops, Fault, ProcessState};
+use crate::loader::scenarios::resolve_scenario;
+use crate::options::{MAX_DURATION_S, NemesisTarget, RunOptions};
+use crate::random::{RandomStream, Seed};
+use crate::workload::scenario::{Scenario, TaskPhase, Transport};
+
+const KINDS_OF_RUN: u32 = 3;
+
+/// Shorter outages are left to the other kinds of run.
+const MIN_OUTAGE_S: f64 = 4.0;
+
+/// The choices of one cell of a campaign.
+pub(super) struct Search<'a> {
+    cell: &'a MatrixCell,
+    scenario: &'a Scenario,
+    profile: &'a Profile,
+    /// The seed of the campaign.
+    seed: Seed,
+}
+
+impl<'a> Search<'a> {
+    /// Returns `None` for a cell without a profile.
+    pub(super) fn new(cell: &'a MatrixCell, seed: Seed) -> Option<Self> {
+        Some(Self {
+            cell,
+            profile: cell.profile.as_ref()?,
+            scenario: resolve_scenario(&cell.options).ok()?,
+            seed,
+        })
+    }
+
+    /// Returns the options of the run with this `number`, given those that `swarm` has drawn.
+    pub(super) fn draw(&self, number: u32, mut drawn: RunOptions) -> RunOptions {
+        let random = &mut self.seed.nth(number.into()).stream("search");
+        let turn = (number / KINDS_OF_RUN) as usize;
+        match number % KINDS_OF_RUN {
+            1 if let Some((fault, target)) = self.outages().into_iter().cycle().nth(turn) => {
+                drawn.nemesis = vec![fault];
+                drawn.nemesis_target = vec![target];
+                self.with_long_outages(drawn, random)
+            }
+            2 if let Some((event, fault)) = self.pairs().into_iter().cycle().nth(turn) => {
+                drawn.nemesis = vec![fault];
+                drawn.nemesis_after = Some(event.to_owned());
+                drawn.nemesis_target = vec![self.draw_scope(fault, random)];
+                drawn
+            }
+            _ => {
+                for target in [NemesisTarget::Leader, NemesisTarget::Client] {
+                    let is_drawn = random.random_ratio(1, 2);
+                    if is_drawn && self.has_target(target) {
+                        drawn.nemesis_target.push(target);
+                    }
+                }
+                drawn
+            }
+        }
+    }
+
+    /// Returns all pairs of an event and a fault. Rare events and crashes tend to come first.
+    pub(super) fn pairs(&self) -> Vec<(&str, Fault)> {
+        if self.cell.is_fixed("nemesis_after") || self.cell.is_fixed("nemesis") {
+            return Vec::new();
+        }
+
+        let mut pairs = Vec::new();
+        for (event, &count) in &self.profile.event_counts {
+            for &fault in self
+                .cell
+                .options
+                .nemesis
+                .iter()
+                .filter(|fault| fault.can_follow_event())
+            {
+                let is_crash = matches!(fault, Fault::Kill | Fault::Power);
+                let weight = if is_crash { 4.0 } else { 1.0 };
+                pairs.push((
+                    (event.as_str(), fault),
+                    weight / f64::from(count.max(2).ilog2()),
+                ));
+            }
+        }
+        weighted_shuffle(pairs, &mut self.seed.stream("search/pairs"))
+    }
+
+    /// Returns each fault that causes an outage, with each of its targets.
+    fn outages(&self) -> Vec<(Fault, NemesisTarget)> {
+        use NemesisTarget::{All, Client, Leader, Node};
+
+        if self.cell.is_fixed("nemesis_duration") {
+            return Vec::new();
+        }
+
+        let mut outages = Vec::new();
+        for &fault in self
+            .cell
+            .options
+            .nemesis
+            .iter()
+            .filter(|fault| is_outage(**fault))
+        {
+            // A process that survives may go on to use a role or a lease that it has lost.
+            let survives = fault.definition().process_state != ProcessState::Down;
+            for target in [Node, Leader, Client, All] {
+                let weight = match target {
+                    Leader | Client if survives => 8.0,
+                    Node => 2.0,
+                    _ => 1.0,
+                };
+                if self.has_target(target) && target.applies_to(fault) {
+                    outages.push(((fault, target), weight));
+                }
+            }
+        }
+        weighted_shuffle(outages, &mut self.seed.stream("search/outages"))
+    }
+
+    fn has_target(&self, target: NemesisTarget) -> bool {
+        let has_adapters = self.scenario.transport == Some(Transport::Adapter);
+        let is_cluster = self.cell.options.node_count > 1;
+        match target {
+            NemesisTarget::Node => true,
+            NemesisTarget::Leader => is_cluster && self.scenario.transport.is_some(),
+            NemesisTarget::Client => has_adapters || self.scenario.has_phase(TaskPhase::Test),
+            NemesisTarget::Majority | NemesisTarget::All => is_cluster,
+            NemesisTarget::Sender => false,
+        }
+    }
+
+    /// Draws whether a fault hits only the node of its event, a majority or all nodes.
+    fn draw_scope(&self, fault: Fault, random: &mut RandomStream) -> NemesisTarget {
+        use NemesisTarget::{All, Majority, Node};
+
+        let target = draw_one(random, &[Node, Node, Majority, All]);
+        if self.has_target(target) && target.applies_to(fault) {
+            target
+        } else {
+            Node
+        }
+    }
+
+    /// Draws the length of the faults, and extends the run and its recovery to fit.
+    fn with_long_outages(&self, drawn: RunOptions, random: &mut RandomStream) -> RunOptions {
+        let duration_s = self.draw_outage_s(random);
+        let base_s = drawn.time_limit;
+        let is_driven_by_tests =
+            self.scenario.transport.is_none() && self.scenario.has_phase(TaskPhase::Test);
+        let extension_s = if is_driven_by_tests {
+            0.0
+        } else {
+            1.5 * duration_s
+        };
+
+        RunOptions {
+            nemesis_duration: Some(duration_s),
+            nemesis_interval: log_uniform(random, base_s / 16.0, base_s / 4.0),
+            time_limit: (base_s + extension_s.ceil()).min(MAX_DURATION_S),
+            // With exponential backoff, the next attempt can be as far away as the first one.
+            recovery: (drawn.recovery + (2.0 * duration_s).ceil()).min(MAX_DURATION_S),
+            explore: None,
+            ..drawn
+        }
+    }
+
+    /// Half of the outages just outlast a timeout. The others are blind, because many leases are
+    /// only compared with the clock, and never become a timer.
+    fn draw_outage_s(&self, random: &mut RandomStream) -> f64 {
+        let max_s = self.profile.max_outage_s();
+        let mut timeouts_s = Vec::from_iter(
+            self.profile
+                .timeouts_s
+                .iter()
+                .map(|&seconds| seconds as f64),
+        );
+        timeouts_s.retain(|seconds| (MIN_OUTAGE_S..=2.0 * max_s).contains(seconds));
+
+        let follows_timeout = random.random_ratio(1, 2);
+        if follows_timeout && !timeouts_s.is_empty() {
+            round(draw_one(random, &timeouts_s) * (1.0 + random.next_f64()))
+        } else {
+            log_uniform(random, MIN_OUTAGE_S, max_s)
+        }
+    }
+}
+
+fn is_outage(fault: Fault) -> bool {
+    let definition = fault.definition();
+    let stops_service = definition.process_state != ProcessState::Running
+        || matches!(definition.drops, Drops::OnCutLinks);
+    stops_service && fault.repeats() && !fault.is_maintenance()
+}
+
+/// Samples all items without replacement, in proportion to their weights (Efraimidis and Spirakis,
+/// *Weighted Random Sampling with a Reservoir*, 2006).
+fn weighted_shuffle<T>(items: Vec<(T, f64)>, random: &mut RandomStream) -> Vec<T> {
+    let mut keyed = Vec::new();
+    for (item, weight) in items {
+        keyed.push((random.next_f64().powf(1.0 / weight), item));
+    }
+    keyed.sort_by(|(left, _), (right, _)| right.total_cmp(left));
+    keyed.into_iter().map(|(_, item)| item).collect()
+}
