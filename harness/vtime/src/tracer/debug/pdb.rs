@@ -1,4 +1,4 @@
-//! Connects pdb to the user's terminal. The other side is `sitecustomize.py`.
+//! Connects pdb to the user's terminal. The other side is `debugger.py`.
 //! `syscalls::hooks` decodes its requests.
 
 use std::io;
@@ -25,7 +25,7 @@ pub(super) struct Console {
     print: fn(&str) -> io::Result<()>,
 }
 
-/// A request of `sitecustomize.py`.
+/// A request of `debugger.py`.
 pub(crate) enum Request {
     /// Asks where the node must stop.
     Fetch {
@@ -60,7 +60,7 @@ impl Debugger {
         });
 
         let dir = stubs.ensure_directory().ok_or(io::ErrorKind::NotFound)?;
-        std::fs::write(dir.join(HOOK_FILE), include_str!("sitecustomize.py"))
+        std::fs::write(dir.join(HOOK_FILE), include_str!("debugger.py"))
     }
 
     /// Sets the reply to the next [`Request::Fetch`] of `node`.

@@ -1,4 +1,4 @@
-//! Switches between Python threads. The other side is `sitecustomize.py`.
+//! Switches between Python threads. The other side is `switches.py`.
 //!
 //! The hook has no more privileges than the program, so its requests are untrusted.
 
@@ -38,10 +38,7 @@ impl World {
             .ok_or(io::ErrorKind::NotFound)?
             .join("hooks");
         fs::create_dir(&dir)?;
-        fs::write(
-            dir.join("sitecustomize.py"),
-            include_str!("sitecustomize.py"),
-        )?;
+        fs::write(dir.join("sitecustomize.py"), include_str!("switches.py"))?;
         // Otherwise, the bytecode would be cached only without a sandbox.
         fs::write(dir.join("__pycache__"), "")?;
         aliases.add_hooks(&dir);
