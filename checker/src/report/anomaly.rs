@@ -27,6 +27,9 @@ pub struct Anomaly<Id = u64> {
     /// The affected element of a set, if elements are checked independently.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub element: Option<Value>,
+    /// The test and the line of code that failed, if the anomaly comes from the user's own tests.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub site: Option<Box<FailureSite>>,
     /// A description of the anomaly, with the actual and expected values.
     pub summary: String,
     /// The reasoning that shows the contradiction, with one sentence per step.
@@ -45,6 +48,25 @@ pub struct Anomaly<Id = u64> {
     pub messages: Vec<u64>,
     /// The nodes involved.
     pub nodes: Vec<String>,
+}
+
+/// The identity of a failure among those of the same kind. It is the same in every run.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailureSite {
+    /// The name of the test, or else of the task.
+    pub name: String,
+    /// The file and the line, such as `test_pay.py:7`.
+    pub location: Option<String>,
+}
+
+impl std::fmt::Display for FailureSite {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match &self.location {
+            Some(location) => write!(f, "{} in {location}", self.name),
+            None => f.write_str(&self.name),
+        }
+    }
 }
 
 /// One step in the explanation of an anomaly.
@@ -136,6 +158,7 @@ impl<Id> Anomaly<Id> {
             kind,
             key: None,
             element: None,
+            site: None,
             summary: summary.into(),
             steps: Vec::new(),
             ops: Vec::new(),
@@ -143,6 +166,15 @@ impl<Id> Anomaly<Id> {
             txn_keys: Vec::new(),
             messages: Vec::new(),
             nodes: Vec::new(),
+        }
+    }
+
+    /// Returns the kind, followed by any site, as in `wrong-exit of test_pay in test_pay.py:7`.
+    #[must_use]
+    pub fn identity(&self) -> String {
+        match &self.site {
+            Some(site) => format!("{} of {site}", self.kind),
+            None => self.kind.to_string(),
         }
     }
 
@@ -157,6 +189,7 @@ impl<Id> Anomaly<Id> {
             kind: self.kind,
             key: self.key,
             element: self.element,
+            site: self.site,
             summary: self.summary,
             steps: steps.collect(),
             ops: self.ops.into_iter().map(&convert).collect(),

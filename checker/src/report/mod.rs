@@ -22,7 +22,7 @@ mod observations;
 mod stats;
 mod verdict;
 
-pub use anomaly::{Anomaly, Edge, Relation, Step};
+pub use anomaly::{Anomaly, Edge, FailureSite, Relation, Step};
 pub use anomaly_collector::AnomalyCollector;
 pub(crate) use check_result::not_tested_summary;
 pub use check_result::{CheckCategory, CheckResult, Score};

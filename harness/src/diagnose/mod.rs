@@ -1,7 +1,7 @@
 //! Explains the failure of a program from its output and its exit.
 //!
 //! - `stack_trace`, `stack_dump`: the error of a crash, and the stacks of all threads.
-//! - `assertions`, `sanitizers`, `test_output`: the failures that a program reports itself.
+//! - `assertions`, `sanitizers`, `test_output`, `test_results`: what a program reports itself.
 //! - `location`: the source locations in all of these.
 //! - `stop_reason`: tells the limits of a program from the failures of the machine.
 
@@ -12,6 +12,7 @@ mod stack_dump;
 mod stack_trace;
 mod stop_reason;
 mod test_output;
+mod test_results;
 
 pub(crate) use location::parse_source_lines;
 pub(crate) use sanitizers::SanitizerParser;
@@ -19,4 +20,5 @@ pub(crate) use stack_dump::parse_stack_dump;
 pub use stack_trace::{CrashInfo, summarize_exit};
 pub use stop_reason::StopReason;
 pub(crate) use stop_reason::is_kill;
-pub(crate) use test_output::{describe_failed_test, find_empty_test_run};
+pub(crate) use test_output::find_empty_test_run;
+pub(crate) use test_results::{parse_test_record, parse_tests};

@@ -1,32 +1,11 @@
-//! Reads the output of a test runner: which test failed, and whether any ran.
+//! Reads from the output of a test runner whether any test ran.
 
 use std::sync::LazyLock;
 
 use checker::formatting::truncate;
 use regex::Regex;
-use results::quote::strip_ansi;
 
-use super::location::base_name;
-
-/// The output of each runner for a failure, with the groups `name`, `error` and `at`.
-const FORMATS: [&str; 7] = [
-    // pytest, with a traceback or with only its summary
-    r"^_+ (?<name>\w.*) _+$(?s:.*?)^(?<at>\S+\.py:\d+):",
-    r"^(?:FAILED|ERROR) (?<name>\S+::\S+)(?: - (?<error>.+))?",
-    // go test, without and with -v. Logs look like errors, but the last line is most likely one.
-    r"^ *--- FAIL: (?<name>\S+).*\n(?: +[^ -].*\n)* +(?<at>\S+\.go:\d+): *(?<error>.+)?",
-    r"(?:^ +(?<at>\S+\.go:\d+): (?<error>.+)\n)?^--- FAIL: (?<name>\S+)",
-    // cargo test
-    r"^---- (?<name>\S+) stdout ----(?s:.*?) panicked at (?<at>\S+?:\d+).*\n(?<error>.+)",
-    // TAP, as in `node --test`
-    r"^ *not ok \d+ (?:- )?(?<name>.+)(?:(?:\n .*)*?\n +error: (?:\|-\s+)?(?<error>.+))?",
-    // unittest, Jest, and the `spec` reporter of Node.js
-    r"^(?:(?:FAIL|ERROR): (?<name>\w+) \(| *[✕✖] (?<title>.+?)(?: \([\d.]+ ?ms\))?$)",
-];
-
-static PATTERNS: LazyLock<[Regex; FORMATS.len()]> = LazyLock::new(|| {
-    FORMATS.map(|format| Regex::new(&format!("(?m){format}")).expect("the pattern is valid"))
-});
+use super::test_results::plain_output;
 
 /// The lines in which each runner counts tests. The number of tests that ran is the group `total`
 /// minus the group `skipped`. A missing group is 0.
@@ -60,24 +39,9 @@ const PASSED_TEST: &str = r"^--- PASS|^ok \d[^#\n]*$|\.\.\. ok$|^[.s]*(?:\.s|s\.
 const PASSED_GO_PACKAGE: &str = r"^ok +\t[^\[\n]+$";
 
 /// Compiles a pattern over lines. ASCII classes compile much faster than those of Unicode.
-fn compile(pattern: &str) -> Regex {
+pub(super) fn compile(pattern: &str) -> Regex {
     let ascii = pattern.replace(r"\d", "[0-9]").replace(r"\b", r"(?-u:\b)");
     Regex::new(&format!("(?m){ascii}")).expect("the pattern is valid")
-}
-
-/// Describes the first failed test, as in `test_pay failed in test.py:7: assert 2 == 1`. A script
-/// that wrote only to stdout is described by its last line.
-pub(crate) fn describe_failed_test(stdout: &[String], stderr: &[String]) -> Option<String> {
-    let output = [stdout, stderr].concat().join("\n");
-    let description = match parse(&output) {
-        Some(description) => description,
-        None if stderr.is_empty() => {
-            let last_line = stdout.iter().rfind(|line| !line.trim().is_empty())?;
-            format!("Last output: `{last_line}`")
-        }
-        None => return None,
-    };
-    Some(truncate(&description, 300))
 }
 
 /// Returns the line in which a successful runner says that it ran no test, unless another line
@@ -85,7 +49,7 @@ pub(crate) fn describe_failed_test(stdout: &[String], stderr: &[String]) -> Opti
 pub(crate) fn find_empty_test_run(stdout: &[String], stderr: &[String]) -> Option<String> {
     static COUNTS: LazyLock<[Regex; SUMMARIES.len()]> = LazyLock::new(|| SUMMARIES.map(compile));
 
-    let output = strip_ansi(&[stdout, stderr].concat().join("\n"));
+    let output = plain_output(stdout, stderr);
     if output.is_empty() {
         return None;
     }
@@ -115,27 +79,6 @@ pub(crate) fn find_empty_test_run(stdout: &[String], stderr: &[String]) -> Optio
         return None;
     }
     Some(truncate(summary.trim_matches(['=', ' ']), 100))
-}
-
-fn parse(output: &str) -> Option<String> {
-    let captures = PATTERNS
-        .iter()
-        .find_map(|pattern| pattern.captures(output))?;
-    let group = |name| captures.name(name).map(|group| group.as_str());
-
-    let test = group("name").or(group("title"))?;
-    let mut text = format!("{test} failed");
-    if let Some(location) = group("at") {
-        text += &format!(" in {}", base_name(location));
-    }
-
-    // pytest prints the error before or after the location.
-    let report = &output[captures.get(0)?.start()..];
-    let pytest_error = || report.lines().find_map(|line| line.strip_prefix("E  "));
-    if let Some(error) = group("error").or_else(pytest_error) {
-        text += &format!(": {}", error.trim().trim_end_matches(['.', ':']));
-    }
-    Some(text)
 }
 
 #[cfg(test)]
@@ -196,34 +139,5 @@ mod tests {
             );
             assert_eq!(super::find_empty_test_run(&lines, &[]), None);
         }
-    }
-
-    #[test]
-    fn quotes_each_runner() {
-        let outputs = [
-            "____ test_a ____\n\n>       assert n == 1\nE       assert 2 == 1\n\n\
-             ../t.py:7: AssertionError",
-            "FAILED t.py::test_a - assert 2 == 1",
-            "--- FAIL: TestA (0.00s)\n    a_test.go:3: retrying\n    a_test.go:7: got 2\nFAIL",
-            "=== RUN   TestA\n    a_test.go:7: got 2\n--- FAIL: TestA (0.00s)\nFAIL",
-            "---- a stdout ----\n\nthread 'a' panicked at src/a.rs:7:5:\ngot 2",
-            "ok 1 - b\nnot ok 2 - pays once\n  ---\n  error: |-\n    got 2\n",
-            "FAIL: test_a (t.T.test_a)",
-            "  ✓ b\n  ✕ pays once (3 ms)",
-            "got 2",
-        ];
-        let quotes =
-            outputs.map(|output| super::describe_failed_test(&[output.to_owned()], &[]).unwrap());
-        insta::assert_snapshot!(quotes.join("\n"), @r"
-        test_a failed in t.py:7: assert 2 == 1
-        t.py::test_a failed: assert 2 == 1
-        TestA failed in a_test.go:7: got 2
-        TestA failed in a_test.go:7: got 2
-        a failed in a.rs:7: got 2
-        pays once failed: got 2
-        test_a failed
-        pays once failed
-        Last output: `got 2`
-        ");
     }
 }

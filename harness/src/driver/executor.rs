@@ -1,5 +1,8 @@
 //! The logic that all drivers share: stepping the engine and executing its outputs.
 
+use std::collections::BTreeMap;
+
+use checker::formatting::truncate;
 use hardware::{ClockSkew, DiskFault, LostChange};
 use tracing::debug;
 use vtime::SocketCommand;
@@ -7,14 +10,21 @@ use workloads::Event;
 use workloads::event::{ExitStatus, OutputTail, SelfReport};
 
 use super::spec::RunFiles;
-use crate::diagnose::{assertions, describe_failed_test, find_empty_test_run, summarize_exit};
+use crate::diagnose::{
+    assertions, find_empty_test_run, parse_test_record, parse_tests, summarize_exit,
+};
 use crate::engine::{Engine, EngineOutcome, ExitInfo, Input, Output, TimeNs};
 use crate::supervisor::StderrLog;
 
 const MIN_POLL_INTERVAL_NS: TimeNs = 10_000_000;
 /// The numbers of lines at the end of a task's output that are searched for a failed test.
 const TASK_STDOUT_LINES: usize = 2000;
-const TASK_STDERR_LINES: usize = 200;
+const TASK_STDERR_LINES: usize = 2000;
+
+/// Limit on the records of tests from one start of a task.
+const MAX_TEST_RECORDS: usize = 20_000;
+
+const MAX_LAST_OUTPUT_CHARS: usize = 280;
 
 /// A backend that runs the nodes, either as processes or as in-process state machines.
 pub(super) trait NodeBackend {
@@ -40,6 +50,11 @@ pub(super) trait NodeBackend {
     fn socket(&mut self, command: SocketCommand, now_ns: TimeNs);
     /// Kills a node's process.
     fn kill(&mut self, node: usize);
+
+    /// Stops a task that has timed out. If possible, it is kept for its stacks until it is killed.
+    fn abandon(&mut self, node: usize) {
+        self.kill(node);
+    }
 
     /// Sends SIGTERM to a node's processes.
     fn terminate(&mut self, node: usize);
@@ -90,6 +105,8 @@ pub(super) struct Driver<'a, H> {
     out: Vec<Output>,
     /// The time at which the programs are next checked for reports.
     next_poll_ns: TimeNs,
+    /// The number of records of tests from each task, since its last start.
+    test_record_counts: BTreeMap<usize, usize>,
 }
 
 impl<'a, H: NodeBackend> Driver<'a, H> {
@@ -109,6 +126,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
             sink,
             out: Vec::new(),
             next_poll_ns: 0,
+            test_record_counts: BTreeMap::new(),
         };
         driver.engine.start(&mut driver.out);
         driver.execute_outputs();
@@ -199,10 +217,37 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
         }
     }
 
+    /// Passes a record from the test runner of a task to the engine.
+    pub(super) fn on_test_record(&mut self, node: usize, record: &str) {
+        let count = self.test_record_counts.entry(node).or_default();
+        *count += 1;
+        if self.files.is_task[node]
+            && *count <= MAX_TEST_RECORDS
+            && let Some(test) = parse_test_record(record)
+        {
+            self.engine
+                .record_report(node, SelfReport::Test(test), &mut self.out);
+        }
+    }
+
+    /// Reads the tests of a task that has ended from its output, unless it has sent records.
+    fn collect_tests(&mut self, node: usize, stderr_tail: &[String]) {
+        if let Some(Some(stdout)) = self.files.stdout.get(node)
+            && self.files.is_task[node]
+            && !self.test_record_counts.contains_key(&node)
+        {
+            for test in parse_tests(&stdout.tail(), stderr_tail) {
+                self.engine
+                    .record_report(node, SelfReport::Test(test), &mut self.out);
+            }
+        }
+    }
+
     /// Starts a process, after taking what the previous one has left.
     fn start_process(&mut self, node: usize) {
         self.collect_reports(node, true);
         if self.files.is_task.get(node) == Some(&true) {
+            self.test_record_counts.remove(&node);
             self.backend
                 .with_stderr(node, |log| log.reset_tail(TASK_STDERR_LINES));
             if let Some(log) = &mut self.files.stdout[node] {
@@ -216,13 +261,17 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
     pub(super) fn on_exit(&mut self, node: usize, status: ExitStatus, stderr_tail: Vec<String>) {
         debug!(time_ns = self.now_ns, node, ?status, "node exited");
         self.collect_reports(node, true);
+        self.collect_tests(node, &stderr_tail);
         let mut summary = summarize_exit(status, &stderr_tail);
         let stdout = self.files.stdout.get(node).and_then(Option::as_ref);
         if let Some(log) = stdout
             && self.files.is_task[node]
         {
             if status.is_failure() {
-                summary.failed_test = describe_failed_test(&log.tail(), &stderr_tail);
+                let last_line = log.tail().into_iter().rfind(|line| !line.trim().is_empty());
+                summary.last_output = last_line
+                    .filter(|_| stderr_tail.is_empty())
+                    .map(|line| truncate(&line, MAX_LAST_OUTPUT_CHARS));
             } else if let Some(line) = find_empty_test_run(&log.tail(), &stderr_tail) {
                 self.engine
                     .record_report(node, SelfReport::NoTests(line), &mut self.out);
@@ -268,6 +317,10 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
                 Output::Socket(command) => self.backend.socket(command, self.now_ns),
                 Output::ReadFile { check, host, path } => wanted_files.push((check, host, path)),
                 Output::Kill(node) => self.backend.kill(node),
+                Output::Abandon(node) => {
+                    self.collect_tests(node, &[]);
+                    self.backend.abandon(node);
+                }
                 Output::Terminate(node) => self.backend.terminate(node),
                 Output::Upgrade(node) => self.backend.upgrade(node),
                 Output::Wipe(host) => self.backend.wipe(host),

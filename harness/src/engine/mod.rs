@@ -166,6 +166,8 @@ pub enum Output {
     },
     /// Kill a node's process.
     Kill(usize),
+    /// Stop a task that has timed out, but keep it for its stacks until [`Output::Kill`].
+    Abandon(usize),
     /// Send SIGTERM to a node's processes.
     Terminate(usize),
     /// Use a node's `upgrade` command from its next start on.

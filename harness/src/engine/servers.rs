@@ -12,7 +12,7 @@ use workloads::scenario::{ExitPolicy, Role, TaskPhase};
 use super::node_state::{Node, NodeState};
 use super::phases::Phase;
 use super::recorder::ProblemDetails;
-use super::{Engine, ExitInfo, NS_PER_MS, TimeNs, Timer};
+use super::{Engine, ExitInfo, NS_PER_MS, Output, TimeNs, Timer};
 
 /// The delay before a process that was allowed to exit is started again.
 pub(super) const RESTART_DELAY_NS: TimeNs = 1000 * NS_PER_MS;
@@ -202,13 +202,19 @@ impl Engine<'_> {
         }
     }
 
-    /// Kills a task that has used up its time, unless it has already stopped.
+    /// Stops a task that has used up its time, unless it has already stopped.
     fn on_task_timeout(&mut self, task: usize) {
         let process = &mut self.nodes[task];
-        let was_alive = process.kill(&mut self.cx);
-        if !was_alive {
+        if process.has_stopped() {
             return;
         }
+
+        if self.plan.layout.processes[task].phase.is_some() {
+            self.cx.outputs.push(Output::Abandon(task));
+        } else {
+            self.cx.outputs.push(Output::Kill(task));
+        }
+        process.paused = false;
 
         process.state = NodeState::Dead;
         process.outcome = Some(TaskOutcome::TimedOut);

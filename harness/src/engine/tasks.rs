@@ -1,11 +1,11 @@
 //! Runs the tasks of each phase in file order. The copies of a task run at once.
 
-use workloads::event::{BuildFailure, NodeEventKind, Problem, Symptom};
+use workloads::event::{BuildFailure, NodeEventKind, Problem, Symptom, TaskOutcome};
 use workloads::scenario::{Role, TaskPhase};
 
 use super::node_state::{Node, NodeState};
 use super::phases::Phase;
-use super::{Engine, ExitInfo};
+use super::{Engine, ExitInfo, Output};
 
 impl Engine<'_> {
     fn tasks(&self, phase: TaskPhase) -> impl Iterator<Item = &Node> {
@@ -57,6 +57,9 @@ impl Engine<'_> {
     pub(super) fn repeat_final_tasks(&mut self) {
         for node in &mut self.nodes {
             if self.plan.layout.processes[node.index].runs_in(TaskPhase::Final) {
+                if node.outcome == Some(TaskOutcome::TimedOut) {
+                    self.cx.outputs.push(Output::Kill(node.index));
+                }
                 node.state = NodeState::Queued;
             }
         }

@@ -27,7 +27,7 @@ const MAX_UNTRUSTED_BYTES: u64 = 2 << 30;
 static BINARY_HASH: OnceLock<Hash> = OnceLock::new();
 
 /// A hash of the metadata that changes when a file is modified or replaced.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct FileVersion([u8; blake3::OUT_LEN]);
 
 impl FileVersion {

@@ -105,6 +105,9 @@ pub(super) fn write_verdict(
 
     add_evidence(&mut document, run.stacks, &run.switches);
     setup::describe(&mut document, plan, scenario);
+    if let Some(project) = &program.cluster_dir {
+        super::source_lines::quote(&mut document, project);
+    }
 
     save_verdict(&mut document, directory);
     document

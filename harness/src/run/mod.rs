@@ -37,6 +37,7 @@ pub mod recorded_run;
 pub mod report;
 mod reuse;
 mod setup;
+mod source_lines;
 pub mod transcript;
 mod verify;
 

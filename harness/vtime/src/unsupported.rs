@@ -92,7 +92,8 @@ impl World {
         fn attach_gdb(std::os::unix::net::UnixStream);
         fn break_into_gdb();
         fn dump_stacks(Runtime) -> String;
-        fn enable_pdb(fn(&str) -> std::io::Result<()>) -> std::io::Result<()>;
+        fn enable_pdb(fn(&str) -> std::io::Result<()>);
+        fn stop_at_failures(usize);
         fn start_pdb(&str);
         fn close_stdin(usize);
         fn execute(SocketCommand);

@@ -34,7 +34,7 @@ impl Category {
         if verdict == Verdict::Unknown {
             return Self::Inconclusive;
         }
-        match AnomalyKind::from_id(kind).map(AnomalyKind::category) {
+        match AnomalyKind::from_id(kind_of(kind)).map(AnomalyKind::category) {
             Some(AnomalyCategory::Safety) | None => Self::Safety,
             Some(AnomalyCategory::NodeError) => Self::NodeError,
             Some(AnomalyCategory::Liveness) => Self::Liveness,
@@ -53,10 +53,18 @@ impl Category {
     }
 }
 
+/// Returns the anomaly id with which an identity starts. The name of a check is returned as it is.
+pub(crate) fn kind_of(identity: &str) -> &str {
+    match identity.split_once(' ') {
+        Some((kind, _)) if AnomalyKind::from_id(kind).is_some() => kind,
+        _ => identity,
+    }
+}
+
 /// The runs of a cell that had one kind of anomaly, with the first of them as an example.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CellFailure {
-    /// The anomaly id, or the name of the check that did not pass.
+    /// The anomaly id with any failed test, or the name of the check that did not pass.
     pub cause: String,
     /// The seriousness of the anomaly.
     pub category: Category,
@@ -113,7 +121,7 @@ impl CellFailure {
 /// One kind of anomaly in a whole campaign.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct AnomalyCount {
-    /// The anomaly id, or the name of the check that did not pass.
+    /// The anomaly id with any failed test, or the name of the check that did not pass.
     pub kind: String,
     /// The seriousness of the anomaly.
     pub category: Category,

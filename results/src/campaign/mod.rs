@@ -15,6 +15,7 @@ mod records;
 #[cfg(test)]
 pub(crate) mod tests;
 
+pub(crate) use anomalies::kind_of;
 pub use anomalies::{AnomalyCount, Category};
 pub use cell_result::CellResult;
 pub use changes::{Change, ChangeStatus, Changes};

@@ -102,13 +102,13 @@ impl VerdictDocument {
         Self::primary_failure(&self.checks)?.anomalies.first()
     }
 
-    /// Returns the summary of the first anomaly of each kind in the failed checks, by kind. A
+    /// Returns the summary of the first anomaly with each [`Anomaly::identity`]. A
     /// failed check without anomalies is listed under its name. Empty unless the run is invalid.
     #[must_use]
-    pub fn anomalies_by_kind(&self) -> BTreeMap<&str, &str> {
-        let mut by_kind: BTreeMap<&str, &str> = BTreeMap::new();
+    pub fn distinct_anomalies(&self) -> BTreeMap<String, &str> {
+        let mut summaries: BTreeMap<String, &str> = BTreeMap::new();
         if self.verdict != Verdict::Invalid {
-            return by_kind;
+            return summaries;
         }
 
         for check in &self.checks {
@@ -116,15 +116,17 @@ impl VerdictDocument {
                 continue;
             }
             if check.anomalies.is_empty() {
-                by_kind.entry(&check.name).or_insert(&check.summary);
+                summaries
+                    .entry(check.name.clone())
+                    .or_insert(&check.summary);
             }
             for anomaly in &check.anomalies {
-                by_kind
-                    .entry(anomaly.kind.as_str())
+                summaries
+                    .entry(anomaly.identity())
                     .or_insert(&anomaly.summary);
             }
         }
-        by_kind
+        summaries
     }
 
     /// Returns the ids in `nodes`, without adapters and further processes such as `n0.sentinel`.

@@ -8,6 +8,7 @@ use std::path::Path;
 use checker::Verdict;
 use serde::{Deserialize, Serialize};
 
+use crate::campaign::kind_of;
 use crate::campaign::{
     CampaignDocument, Category, MANIFEST_FILE, RECORDS_FILE, RUNS_DIR, Records, Shard,
 };
@@ -260,7 +261,9 @@ impl<E> Scan<'_, E> {
 }
 
 /// Joins the kinds of a run's anomalies with spaces, most serious first.
-fn join_kinds(verdict: Verdict, mut kinds: Vec<&str>) -> String {
+fn join_kinds(verdict: Verdict, identities: Vec<&str>) -> String {
+    let mut kinds: Vec<&str> = identities.into_iter().map(kind_of).collect();
+    kinds.dedup();
     kinds.sort_by_cached_key(|kind| Category::new(verdict, kind));
     kinds.join(" ")
 }
@@ -287,7 +290,13 @@ fn read_run(dir: &Path, path: &str, time_ms: i64) -> IndexedRun {
         program: run.bin.join(" "),
         verdict: run.verdict,
         cause: run.cause().to_owned(),
-        anomalies: join_kinds(run.verdict, run.anomalies_by_kind().into_keys().collect()),
+        anomalies: join_kinds(
+            run.verdict,
+            run.distinct_anomalies()
+                .keys()
+                .map(String::as_str)
+                .collect(),
+        ),
         summary: escape_and_truncate_end(&run.summary, MAX_SUMMARY_CHARS),
         workload: run.workload,
         seed: run.seed,
@@ -388,7 +397,7 @@ fn describe_campaign(batch: &mut IndexedBatch, campaign: CampaignDocument, recor
     batch.anomalies = campaign
         .anomalies
         .into_iter()
-        .map(|anomaly| anomaly.kind)
+        .map(|anomaly| kind_of(&anomaly.kind).to_owned())
         .collect();
     batch.verdict = Some(campaign.verdict);
     batch.summary = campaign.summary;

@@ -26,6 +26,8 @@ pub struct Trace {
     pub(crate) events: Vec<TraceEvent>,
     /// The index in `events` of the first problem of each kind, by node index.
     pub(crate) first_problems: BTreeMap<(usize, AnomalyKind), usize>,
+    /// The same for the last failure of each test, and without a name for the last exit.
+    pub(crate) last_failures: BTreeMap<(usize, Option<String>), usize>,
     pub(crate) faults: Vec<Fault>,
     /// The output of all processes.
     pub(crate) logs: Vec<OutputLine>,

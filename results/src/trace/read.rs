@@ -190,9 +190,20 @@ impl Trace {
             .nodes
             .iter()
             .filter_map(|name| self.name_indices.get(name))
-            .filter_map(|node| self.first_problems.get(&(*node, anomaly.kind)))
+            .filter_map(|&node| {
+                self.first_problems
+                    .get(&(node, anomaly.kind))
+                    .or_else(|| self.find_task_failure(node, anomaly))
+            })
             .copied()
             .collect()
+    }
+
+    fn find_task_failure(&self, node: usize, anomaly: &Anomaly) -> Option<&usize> {
+        let test = anomaly.site.as_ref()?.name.clone();
+        self.last_failures
+            .get(&(node, Some(test)))
+            .or(self.last_failures.get(&(node, None)))
     }
 
     fn intern_name(&mut self, name: &str) -> usize {
@@ -226,6 +237,10 @@ impl Trace {
                     self.first_problems
                         .entry((node, problem.problem.kind()))
                         .or_insert(self.events.len());
+                }
+                let test = node_event.failed_test().map(str::to_owned);
+                if test.is_some() || matches!(node_event.kind, NodeEventKind::Exited(_)) {
+                    self.last_failures.insert((node, test), self.events.len());
                 }
                 (JournalEvent::Node, node, node_event.describe())
             }

@@ -24,6 +24,7 @@ mod stats;
 pub use coverage::has_aimed_fault;
 pub(crate) use guarantee::MAX_STEPS;
 pub use panic_guard::{CaughtPanic, catch_panic};
+pub use scenario::test_statuses;
 pub use self_reports::{satisfied_assertions, worst_self_report};
 pub use stats::Stats;
 

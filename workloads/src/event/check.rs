@@ -92,6 +92,7 @@ impl CheckFailure {
             Self::Forbidden => AnomalyKind::ForbiddenOutcome,
             Self::WrongFile(_) => AnomalyKind::WrongFile,
             Self::NoFile | Self::OwnerCrashed { .. } => AnomalyKind::NoFile,
+            Self::WrongExit(TaskOutcome::TimedOut) => AnomalyKind::TimedOut,
             Self::WrongExit(_) => AnomalyKind::WrongExit,
             Self::NoTraffic(_) => AnomalyKind::NoTraffic,
             Self::WrongStatus(_) | Self::WrongBody(_) | Self::Refused | Self::NoResponse { .. } => {

@@ -24,10 +24,9 @@ pub struct ExitSummary {
     /// The last line of stderr, if the program failed and no error was recognized.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_line: Option<String>,
-    /// The test that a task reported as failed, or else its last line of stdout if stderr was
-    /// empty.
+    /// The last line of stdout, if a task failed and its stderr was empty.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub failed_test: Option<String>,
+    pub last_output: Option<String>,
 }
 
 impl ExitSummary {
@@ -40,7 +39,7 @@ impl ExitSummary {
             location: None,
             restriction: None,
             last_line: None,
-            failed_test: None,
+            last_output: None,
         }
     }
 

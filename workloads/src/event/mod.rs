@@ -17,6 +17,7 @@ mod report;
 mod start_error;
 mod storm;
 mod symptom;
+mod test;
 
 pub use check::{
     CheckEvent, CheckFailure, CheckOutcome, LineDifference, Mismatch, Obstacle, PartialResponse,
@@ -33,6 +34,7 @@ pub use report::{AssertionState, SelfReport};
 pub use start_error::StartError;
 pub use storm::{Storm, StormCriterion, StormSample};
 pub use symptom::{Exchange, FormatMistake, InitOutput, ServerStage, Symptom};
+pub use test::{TestResult, TestStatus};
 
 use std::fmt;
 use std::sync::Arc;

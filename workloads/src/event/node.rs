@@ -6,7 +6,7 @@ use checker::formatting::format_list;
 use hardware::{DiskHit, LostChange};
 use serde::{Deserialize, Serialize};
 
-use super::{CheckEvent, CheckOutcome, ExitSummary, Problem, SelfReport, Symptom};
+use super::{CheckEvent, CheckOutcome, ExitSummary, Problem, SelfReport, Symptom, TestStatus};
 use crate::fault::FaultSpec;
 
 /// A lifecycle change or a problem of one node.
@@ -91,6 +91,19 @@ pub enum NodeEventKind {
 }
 
 impl NodeEvent {
+    /// Returns the name of the test whose failure the event reports, if it does.
+    #[must_use]
+    pub fn failed_test(&self) -> Option<&str> {
+        if let NodeEventKind::Reported(report) = &self.kind
+            && let SelfReport::Test(test) = &**report
+            && test.status == TestStatus::Failed
+        {
+            Some(&test.name)
+        } else {
+            None
+        }
+    }
+
     /// Describes the event, without its time and the name of its node.
     #[must_use]
     pub fn describe(&self) -> String {

@@ -4,6 +4,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::TestResult;
+
 /// A statement of a program about its own state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -21,6 +23,8 @@ pub enum SelfReport {
     Unreadable(String),
     /// A test runner has succeeded without running a test, and has printed this line.
     NoTests(String),
+    /// A test has started or ended.
+    Test(TestResult),
     /// A sanitizer has found a `defect`, such as `data race`. Each of the `accesses` has a form
     /// such as `write in main.go:12`.
     Sanitizer {
@@ -65,6 +69,7 @@ impl fmt::Display for SelfReport {
                 }
                 Ok(())
             }
+            Self::Test(test) => write!(f, "reported that {test}"),
             Self::NoTests(line) => write!(f, "ran no tests (`{line}`)"),
             Self::Unreadable(reason) => write!(f, "wrote assertions that cannot be read: {reason}"),
             Self::Sanitizer { defect, accesses } if accesses.is_empty() => {

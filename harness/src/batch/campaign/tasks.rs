@@ -139,8 +139,8 @@ pub(super) fn record_worker_failure(planned: RunRecord, error: &WorkerError) -> 
 fn complete_record(planned: RunRecord, run: VerdictDocument, flaky: bool) -> RunRecord {
     let shorten = |text: &str| escape_and_truncate_end(text, MAX_SUMMARY_CHARS);
     let mut anomalies = BTreeMap::new();
-    for (kind, summary) in run.anomalies_by_kind() {
-        anomalies.insert(kind.to_owned(), shorten(summary));
+    for (identity, summary) in run.distinct_anomalies() {
+        anomalies.insert(shorten(&identity), shorten(summary));
     }
 
     RunRecord {

@@ -1,11 +1,11 @@
 //! Finds the point at which `splitbrain debug` stops, and replays a run up to there.
 
 use checker::history::Invocation;
-use checker::report::Anomaly;
+use checker::report::{Anomaly, AnomalyKind};
 use results::VerdictDocument;
 use results::timeline::{Entry, Timeline};
 use workloads::Event;
-use workloads::event::{MessageEvent, MessageEventKind, NodeEventKind};
+use workloads::event::{MessageEvent, MessageEventKind, NodeEvent, NodeEventKind};
 
 use crate::batch::error::FatalError;
 use crate::batch::executor::Executor;
@@ -209,7 +209,70 @@ impl<'a> RunEvents<'a> {
         if wants_result && (is_hang || is_crash) {
             return end;
         }
-        self.before_anomaly(anomaly, is_hang).unwrap_or(end)
+        if anomaly.kind == AnomalyKind::TimedOut {
+            return end;
+        }
+        self.before_task_failure(anomaly)
+            .or_else(|| self.before_anomaly(anomaly, is_hang))
+            .unwrap_or(end)
+    }
+
+    /// Returns the failed test or assertion of the first anomaly, if it is in Python.
+    pub(crate) fn at_python_failure(&self) -> Option<Place> {
+        let checks = &self.recorded.verdict.as_ref()?.checks;
+        let anomaly = VerdictDocument::primary_failure(checks)?
+            .anomalies
+            .first()?;
+        let location = anomaly.site.as_ref()?.location.as_ref()?;
+        let task = anomaly
+            .nodes
+            .first()
+            .filter(|_| location.contains(".py:"))?;
+
+        let start = *self.last_attempt(task).first()?;
+        Some(Place {
+            point: Point::Failure(start.time_ns),
+            process: Some(task.clone()),
+        })
+    }
+
+    /// Returns a moment just before a task has reported its failure.
+    fn before_task_failure(&self, anomaly: &Anomaly) -> Option<Place> {
+        /// A process may be this far ahead of the clock.
+        const LOOKAHEAD_NS: u64 = 2_000_000;
+
+        let site = anomaly.site.as_ref()?;
+        let task = anomaly.nodes.first()?;
+        let events = self.last_attempt(task);
+        let failure = events.iter().find(|event| {
+            event.failed_test() == Some(&site.name)
+                || matches!(event.kind, NodeEventKind::Exited(_))
+        })?;
+
+        let time_ns = failure
+            .time_ns
+            .saturating_sub(LOOKAHEAD_NS)
+            .max(events[0].time_ns);
+        Some(Place {
+            point: Point::Time(time_ns),
+            process: Some(task.clone()),
+        })
+    }
+
+    /// Returns the events of a process, from its last start on.
+    fn last_attempt(&self, process: &str) -> Vec<&NodeEvent> {
+        let mut events = Vec::new();
+        for entry in &self.entries {
+            if let Entry::Event(Event::Node(event)) = entry
+                && *event.node == *process
+            {
+                if let NodeEventKind::Starting(_) = event.kind {
+                    events.clear();
+                }
+                events.push(event);
+            }
+        }
+        events
     }
 
     /// Locates an anomaly by its operations, or else by its messages, or else by its node.

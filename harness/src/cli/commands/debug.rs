@@ -12,7 +12,7 @@ use crate::batch::rerun::debug::{RunEvents, debug};
 use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::Output;
 use crate::cli::{FatalError, store};
-use crate::driver::virtual_time::debugger::{Request, Tool};
+use crate::driver::virtual_time::debugger::{Point, Request, Tool};
 use crate::run::recorded_run::RecordedRun;
 
 /// The default of `--wall-limit`, which also counts the time at a prompt.
@@ -23,7 +23,7 @@ const WALL_LIMIT_S: u64 = 7 * 24 * 3600;
 pub(crate) struct DebugArgs {
     /// The run to debug [default: runs/latest]
     ///
-    /// By default, the replay stops at the node and the request of its first anomaly.
+    /// By default, the replay stops at the failed assertion, or at the request of the first anomaly.
     run: Option<PathBuf>,
 
     /// Stop when the request of op N arrives.
@@ -67,6 +67,11 @@ impl DebugArgs {
             events.at_message(id)?
         } else if let Some(time_ns) = self.at {
             events.at_time(time_ns)?
+        } else if let Some(failure) = events.at_python_failure()
+            && matches!(self.with, None | Some(Tool::Pdb))
+            && (self.node.is_none() || self.node == failure.process)
+        {
+            failure
         } else {
             anomaly.clone()
         };
@@ -101,6 +106,7 @@ pub(crate) fn run(args: &DebugArgs, output: &Output) -> Result<Exit, FatalError>
     }
 
     let request = args.to_request(&recorded)?;
+    let awaits_failure = matches!(request.point, Point::Failure(_));
     let mut limits = args.limits.clone();
     limits.wall_limit.get_or_insert(WALL_LIMIT_S);
     let program = args.program.resolve(&recorded, "debug", &run)?;
@@ -123,6 +129,11 @@ pub(crate) fn run(args: &DebugArgs, output: &Output) -> Result<Exit, FatalError>
         Some(Err(error)) => error.to_string(),
         _ if session.pdb_prompt_count > 0 => return Ok(Exit::Valid),
         None => "the replay ended before it reached the point".to_owned(),
+        Some(Ok(Tool::Pdb)) if awaits_failure => {
+            "pdb saw no failed test and no uncaught exception. \
+            It needs Python 3.9 or later, without -E, -I and -S. Try --at or --with stacks"
+                .to_owned()
+        }
         Some(Ok(Tool::Pdb)) => "the node ran none of its own code for this request. If it hangs, \
             use --with stacks. pdb also needs Python 3.9 or later, without -E, -I and -S"
             .to_owned(),

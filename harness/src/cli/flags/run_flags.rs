@@ -278,7 +278,7 @@ mod tests {
     use crate::run::test_command;
 
     /// Two values for every option. The first is not the default.
-    const VALUES: [(&str, &str, &str); 36] = [
+    const VALUES: [(&str, &str, &str); 37] = [
         ("availability", "0.5", "'total'"),
         ("concurrency", "7", "'2n'"),
         ("consistency_models", "'read-committed'", "['serializable']"),

@@ -301,7 +301,7 @@ impl NodeBackend for VirtualBackend<'_> {
 
     fn on_event(&mut self, event: &Event) {
         if let Some((request, session)) = &mut self.probes.debugger {
-            session.on_event(request, event);
+            session.on_event(request, event, self.world.pdb_prompt_count());
         }
     }
 
@@ -345,6 +345,11 @@ impl NodeBackend for VirtualBackend<'_> {
     fn kill(&mut self, node: usize) {
         self.world.keep_ticking(false);
         self.world.kill(node);
+        self.nodes[node].is_muted = true;
+    }
+
+    fn abandon(&mut self, node: usize) {
+        self.world.pause(node);
         self.nodes[node].is_muted = true;
     }
 

@@ -45,6 +45,8 @@ pub(crate) enum Point {
     Time(u64),
     /// The arrival of the message with this ID, before its recipient runs.
     Message(u64),
+    /// The first failed test or uncaught exception of a task in Python, which starts at this time.
+    Failure(u64),
     /// The first crash of the node, or else the end of the run.
     End,
 }
@@ -86,9 +88,13 @@ pub(super) fn print_notice(text: &str) {
 
 impl Session {
     /// Compares an event before the point with the original run.
-    pub(super) fn on_event(&mut self, request: &mut Request, event: &Event) {
+    pub(super) fn on_event(&mut self, request: &mut Request, event: &Event, prompt_count: u64) {
         self.event_count += 1;
-        if self.started.is_some() || matches!(event, Event::Invoke(_) | Event::Complete(_)) {
+        let has_stopped = match request.point {
+            Point::Failure(_) => prompt_count > 0 || self.is_over,
+            _ => self.started.is_some(),
+        };
+        if has_stopped || matches!(event, Event::Invoke(_) | Event::Complete(_)) {
             return;
         }
         if !self.has_diverged {
@@ -128,6 +134,9 @@ impl Session {
         let has_run_ended = next_ns == u64::MAX;
         let due_ns = match request.point {
             Point::Time(time_ns) => (time_ns < next_ns).then_some(time_ns),
+            Point::Failure(start_ns) => (start_ns <= next_ns
+                && cluster.world.focus(request.node).is_some())
+            .then_some(start_ns),
             Point::Message(_) => self.arrival.as_ref().map(|message| message.time_ns),
             Point::End => {
                 let is_due = has_run_ended || cluster.world.crashed_node() == Some(request.node);
@@ -171,6 +180,9 @@ impl Session {
         let time = format_seconds(stop_ns);
         let notice = match &self.arrival {
             Some(message) => format!("Stopped at {time}, as {message}: {}", message.body),
+            None if matches!(request.point, Point::Failure(_)) => {
+                format!("{} starts at {time}", cluster.layout.ids[request.node])
+            }
             None => format!("Stopped at {time}"),
         };
         print_notice(&notice);
@@ -211,6 +223,7 @@ impl Session {
         let runtime = match cluster.sandboxes[node].program.language() {
             // The interpreter may be behind a launcher that has yet to run.
             Some(Language::Python) => Some(Runtime::Python),
+            _ if matches!(request.point, Point::Failure(_)) => Some(Runtime::Python),
             _ => debuggee.as_ref().map(|debuggee| debuggee.runtime),
         };
 
@@ -228,7 +241,7 @@ impl Session {
             }
             (Tool::Gdb, Some(debuggee)) => self.start_gdb(node, &debuggee, cluster)?,
             (Tool::Pdb, Some(_)) if runtime == Some(Runtime::Python) => {
-                self.start_pdb(node, cluster);
+                self.start_pdb(request, cluster);
             }
             (_, Some(_)) => {
                 return Err(io::Error::other(format!(
@@ -281,12 +294,18 @@ impl Session {
         Ok(())
     }
 
-    /// Starts pdb in `node`, and passes it the message that has just arrived there, if any.
-    fn start_pdb(&self, node: usize, cluster: &mut VirtualBackend<'_>) {
+    /// Starts pdb in the node, and passes it the message that has just arrived there, if any.
+    fn start_pdb(&self, request: &Request, cluster: &mut VirtualBackend<'_>) {
+        let node = request.node;
         let id = cluster.layout.ids[node].as_str();
         let files = cluster.work_dir(node).display();
         print_notice(&format!("Debugging {id}. Files: {files}"));
         os::catch_interrupts();
+
+        cluster.world.stop_at_failures(node);
+        if let Point::Failure(_) = request.point {
+            return;
+        }
 
         let reads_json = cluster.layout.processes[node].role == Role::Node;
         if let Some(message) = &self.arrival
@@ -295,6 +314,8 @@ impl Session {
             && message.kind == MessageEventKind::Deliver
         {
             cluster.world.start_pdb(message.body.get());
+        } else if self.arrival.is_none() && !reads_json {
+            cluster.world.start_pdb("now");
         } else {
             cluster.world.start_pdb("null");
         }

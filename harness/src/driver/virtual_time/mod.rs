@@ -73,7 +73,7 @@ pub(crate) async fn run(
     if let Some((request, _)) = &probes.debugger
         && matches!(request.tool, None | Some(debugger::Tool::Pdb))
     {
-        world.enable_pdb(|text| crate::terminal::Stream::Stdout.print(text))?;
+        world.enable_pdb(|text| crate::terminal::Stream::Stdout.print(text));
     }
 
     let backend = VirtualBackend::new(spec, world, work_dirs, probes)?;
@@ -279,6 +279,10 @@ impl Driver<'_, VirtualBackend<'_>> {
                 self.backend.append_stderr(event.node, bytes, event.time_ns);
                 true
             }
+            EventKind::TestRecord(record) => {
+                self.on_test_record(event.node, record);
+                true
+            }
             EventKind::FileOperations(lines) => {
                 self.backend
                     .log_file_operations(event.node, lines, event.time_ns);
@@ -314,7 +318,7 @@ impl Driver<'_, VirtualBackend<'_>> {
                     self.record_unterminated(node, &text);
                 }
             }
-            EventKind::Stderr(_) | EventKind::FileOperations(_) => {
+            EventKind::Stderr(_) | EventKind::FileOperations(_) | EventKind::TestRecord(_) => {
                 unreachable!("`write_log` has taken the event")
             }
             EventKind::FileEvent(action, end_ns) => {

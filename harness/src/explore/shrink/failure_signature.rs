@@ -3,14 +3,14 @@
 use std::fmt;
 
 use checker::Verdict;
-use checker::report::{AnomalyKind, CheckResult};
+use checker::report::{Anomaly, CheckResult};
 use results::VerdictDocument;
 
-/// Identifies a failure by the name of the failed check and the kind of its first anomaly.
+/// Identifies a failure by the name of the failed check and the identity of its first anomaly.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FailureSignature {
     pub(super) check: String,
-    anomaly: Option<AnomalyKind>,
+    anomaly: Option<String>,
 }
 
 /// The reason why a run has no failure to shrink.
@@ -49,25 +49,25 @@ impl FailureSignature {
         }
         Some(Self {
             check: check.name.clone(),
-            anomaly: first_anomaly_kind(check),
+            anomaly: check.anomalies.first().map(Anomaly::identity),
         })
     }
 
-    /// Returns true if the same check fails in `checks` with the same kind of anomaly.
+    /// Returns true if the same check fails in `checks` with the same kind of anomaly, in the
+    /// same test and at the same line.
     #[must_use]
     pub fn matches(&self, checks: &[CheckResult]) -> bool {
         let same_kind = |check: &CheckResult| match &self.anomaly {
-            Some(kind) => check.anomalies.iter().any(|anomaly| anomaly.kind == *kind),
+            Some(identity) => check
+                .anomalies
+                .iter()
+                .any(|anomaly| anomaly.identity() == *identity),
             None => true,
         };
         checks.iter().any(|check| {
             check.name == self.check && check.verdict() == Verdict::Invalid && same_kind(check)
         })
     }
-}
-
-fn first_anomaly_kind(check: &CheckResult) -> Option<AnomalyKind> {
-    check.anomalies.first().map(|anomaly| anomaly.kind)
 }
 
 impl fmt::Display for FailureSignature {
@@ -82,7 +82,7 @@ impl fmt::Display for FailureSignature {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use checker::report::Anomaly;
+    use checker::report::AnomalyKind;
 
     fn invalid(name: &str, kind: AnomalyKind) -> CheckResult {
         CheckResult::invalid(name, "wrong", vec![Anomaly::new(kind, "wrong")])

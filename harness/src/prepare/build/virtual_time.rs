@@ -78,6 +78,8 @@ async fn run_in_world(command: &BuildCommand<'_>, world: &mut World) -> Result<(
                 EventKind::Socket(_)
                 | EventKind::Sync(_)
                 | EventKind::FileOperations(_)
+                | EventKind::FileEvent(..)
+                | EventKind::TestRecord(_)
                 | EventKind::Stall(_)
                 | EventKind::DiskFault(_) => {}
             }

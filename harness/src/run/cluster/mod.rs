@@ -6,12 +6,14 @@
 //! - `steps`, `build`: pass the `build` and `[[prepare]]` commands of a root to the builder.
 //! - `inputs`: the fingerprints that decide whether a result can be reused.
 //! - `programs`: turns the commands of the scenario into programs.
+//! - `bytecode`: compiles Python files in advance.
 //! - `go`: builds the program of `go run` in advance.
 //! - `packages`: finds installed programs.
 //! - `shipped`: the read-only files that the scenario brings for its own processes.
 //! - `staging`: copies the project, and writes the scenario's input files.
 
 mod build;
+mod bytecode;
 mod go;
 mod inputs;
 mod packages;
@@ -40,6 +42,7 @@ use crate::engine::Setup;
 use crate::prepare::copy_tree;
 use crate::program::{Grant, Program};
 use build::{BuildError, BuiltTree, FailedStep};
+use bytecode::Bytecode;
 pub(crate) use inputs::add_scenario;
 pub(crate) use packages::named_programs;
 pub(super) use packages::package_versions;
@@ -85,6 +88,7 @@ pub(super) struct Preparation<'a> {
     /// Each root, with the result of its steps if it has any.
     roots: BTreeMap<Root, Option<BuiltTree>>,
     failed_step: Option<FailedStep>,
+    bytecode: Bytecode,
 }
 
 impl<'a> Preparation<'a> {
@@ -124,9 +128,25 @@ impl<'a> Preparation<'a> {
             }
         }
 
+        let mut bytecode = Bytecode::default();
+        if let Some(project) = programs.project()
+            && failed_step.is_none()
+            && clock != ClockMode::Real
+        {
+            tokio::select! {
+                biased;
+                result = Bytecode::prepare(project) => bytecode = result?,
+                reason = stop.cancelled() => {
+                    let error = BuildError::Stopped(reason);
+                    failed_step = Some(FailedStep { process: 0, error });
+                }
+            }
+        }
+
         Ok(Self {
             programs,
             roots,
+            bytecode,
             failed_step,
         })
     }
@@ -244,6 +264,10 @@ impl<'a> Preparation<'a> {
                 program
                     .grants
                     .extend(readable_dirs.iter().cloned().map(Grant::Read));
+                // Code from the project must not replace the modules of a shipped checker.
+                if shipped.is_none() {
+                    self.bytecode.apply_to(&mut program);
+                }
                 program
             };
             spec.programs[index] = to_program(Version::Original);

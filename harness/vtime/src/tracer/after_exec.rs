@@ -133,11 +133,7 @@ impl World {
         let after_name = stack.args.len().min(1);
         stack.args.splice(after_name..after_name, added);
         if runtimes::from_name(&program) == Runtime::Python {
-            if self.may_stall() {
-                self.add_python_hook(&mut stack.env);
-            }
-            self.debugger
-                .add_pdb_hook(&mut self.files.stubs, &mut stack.env);
+            self.add_python_hook(&mut stack.env);
         }
         self.files.record_opened_file(program);
     }

@@ -60,17 +60,20 @@ impl World {
         }
     }
 
-    /// Lets Python programs that start from now on use pdb. It reads lines from this process's
-    /// stdin. Its output goes to `print`, which must escape it.
-    ///
-    /// # Errors
-    /// Fails if a temporary file cannot be written.
-    pub fn enable_pdb(&mut self, print: fn(&str) -> io::Result<()>) -> io::Result<()> {
-        self.debugger.enable_pdb(&mut self.files.stubs, print)
+    /// Lets Python programs use pdb, which changes nothing until they stop. It reads lines from this
+    /// process's stdin. Its output goes to `print`, which must escape it.
+    pub fn enable_pdb(&mut self, print: fn(&str) -> io::Result<()>) {
+        self.debugger.enable_pdb(print);
+    }
+
+    /// Makes the Python programs of `node` open pdb at each failed test and each uncaught exception.
+    pub fn stop_at_failures(&mut self, node: usize) {
+        self.debugger.stop_at_failures(node);
     }
 
     /// Makes the process that [`World::focus`] has just selected stop in the code that handles the
     /// message with this JSON `body`. With `null`, it stops at the next line of its own code.
+    /// With `now`, it stops where its main thread is.
     pub fn start_pdb(&mut self, body: &str) {
         if !self.debugger.has_pdb() {
             return;

@@ -60,6 +60,7 @@ mod network;
 mod network_actions;
 mod nodes;
 mod power;
+mod python_hook;
 mod registration;
 mod run;
 mod signals;

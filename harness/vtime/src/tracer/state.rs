@@ -411,6 +411,8 @@ pub(crate) struct Node {
     pub(crate) exit_status: Option<ExitStatus>,
     /// Whether its processes were asked to exit. The node then ends with the last of them.
     pub(crate) is_terminating: bool,
+    /// The contents of each `EventKind::TestRecord` that has not been reported yet.
+    pub(crate) test_records: Vec<String>,
     /// The contents of each `EventKind::FileEvent` that has not been reported yet.
     pub(crate) file_events: Vec<(String, TimeNs)>,
 }

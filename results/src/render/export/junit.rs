@@ -9,6 +9,8 @@ use std::time::Duration;
 use checker::Verdict;
 use checker::report::CheckResult;
 use quick_junit::{NonSuccessKind, Report, SerializeError, TestCase, TestCaseStatus, TestSuite};
+use workloads::checks::test_statuses;
+use workloads::event::TestStatus;
 
 use crate::document::{Evidence, GradeDocument, ItemResult, VerdictDocument};
 use crate::quote::escape_control;
@@ -21,13 +23,21 @@ const STYLE: Style = Style {
     width: 100,
 };
 
-/// Renders a run as a JUnit test suite with one case per check.
+/// Renders a run as a JUnit test suite with one case per check, or per test of a task.
 pub fn run_to_junit(run: &VerdictDocument) -> Result<String, SerializeError> {
     let mut suite = TestSuite::new(run.workload.as_str());
     suite.set_time(duration(run.stats.wall_s));
     add_properties(&mut suite, run);
     for check in &run.checks {
-        suite.add_test_case(check_case(check, run));
+        let tests = test_cases(check, run);
+        let is_explained = check.verdict() == Verdict::Valid
+            || tests
+                .iter()
+                .any(|case| matches!(case.status, TestCaseStatus::NonSuccess { .. }));
+        if tests.is_empty() || !is_explained {
+            suite.add_test_case(check_case(check, run));
+        }
+        suite.add_test_cases(tests);
     }
 
     // A run that stopped early does not pass, even if all of its checks do.
@@ -101,6 +111,39 @@ fn check_case(check: &CheckResult, run: &VerdictDocument) -> TestCase {
     let mut case = TestCase::new(check.name.as_str(), status);
     case.set_classname(run.workload.as_str());
     case
+}
+
+/// Returns a case for each test that the task of `check` has run.
+fn test_cases(check: &CheckResult, run: &VerdictDocument) -> Vec<TestCase> {
+    // A runner may accept a failure, for example after a retry.
+    let verdict = check.verdict().min(run.verdict);
+
+    let mut cases = Vec::new();
+    for (name, test_status) in test_statuses(check) {
+        let anomaly = check
+            .anomalies
+            .iter()
+            .find(|anomaly| anomaly.site.as_ref().is_some_and(|site| site.name == name));
+        let status = match (test_status, anomaly) {
+            (_, Some(anomaly)) => {
+                let details = CheckResult::from_anomaly(&name, anomaly.clone());
+                let text = check_text(&details, &run.evidence);
+                status(verdict, &anomaly.summary, anomaly.kind.as_str(), &text)
+            }
+            (TestStatus::Failed, None) => status(verdict, "The test failed.", "wrong-exit", ""),
+            (TestStatus::Passed, None) => TestCaseStatus::success(),
+            (TestStatus::Skipped | TestStatus::Running, None) => TestCaseStatus::skipped(),
+        };
+
+        let mut case = TestCase::new(escape_control(&name), status);
+        case.set_classname(format!("{}.{}", run.workload, check.name));
+        if let Some(location) = anomaly.and_then(|anomaly| anomaly.site.as_ref()?.location.as_ref())
+        {
+            case.add_property(("location", &*escape_control(location)));
+        }
+        cases.push(case);
+    }
+    cases
 }
 
 fn check_text(check: &CheckResult, evidence: &Evidence) -> String {

@@ -197,7 +197,7 @@ fn find_explaining_check<'a>(
         let has_kind = check
             .anomalies
             .iter()
-            .any(|anomaly| Some(anomaly.kind.as_str()) == kind);
+            .any(|anomaly| Some(anomaly.identity().as_str()) == kind);
         if has_kind {
             return Some(check);
         }

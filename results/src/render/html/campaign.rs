@@ -129,7 +129,11 @@ fn anomaly_table(campaign: &CampaignDocument, links: &LinkBase) -> Markup {
         };
 
         rows.push(vec![
-            Cell::unbroken(&anomaly.kind),
+            if anomaly.kind.contains(' ') {
+                Cell::new(&anomaly.kind)
+            } else {
+                Cell::unbroken(&anomaly.kind)
+            },
             Cell::number(category, anomaly.category as u8),
             Cell::number(anomaly.runs, anomaly.runs),
             Cell::wide(description),

@@ -75,6 +75,7 @@ fn viewer_entry(trace: &Trace, anomaly: &Anomaly) -> Value {
     let lines: Vec<u64> = anomaly.ops.iter().map(|index| index + 1).collect();
     json!({
         "kind": anomaly.kind,
+        "identity": anomaly.identity(),
         "summary": anomaly.summary,
         "steps": explanation_steps(&anomaly.steps),
         "meaning": anomaly.kind.meaning(),

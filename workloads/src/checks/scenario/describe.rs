@@ -2,7 +2,7 @@
 
 use checker::formatting::{format_list, format_seconds};
 
-use crate::event::{CheckFailure, ExitStatus, Obstacle, PartialResponse, TaskOutcome};
+use crate::event::{CheckFailure, ExitStatus, Obstacle, PartialResponse, TaskOutcome, TestResult};
 use crate::workload::scenario::{Check, CheckTarget, Scenario};
 
 /// Describes the failure of a check on `process`, followed by the check's own explanation.
@@ -28,6 +28,21 @@ pub(super) fn describe_failure(
 
     // A failure fits its check, unless the files of a recorded run were edited.
     let message = message.unwrap_or_else(|| format!("Failed with {}.", failure.kind()));
+    with_explanation(check, message)
+}
+
+/// Describes one of the tests that have made the task `process` fail.
+pub(super) fn describe_failed_test(
+    check: &Check,
+    process: &str,
+    test: &TestResult,
+    outcome: &TaskOutcome,
+) -> String {
+    let ending = describe_task(outcome, 0);
+    with_explanation(check, format!("{test}. {process} {ending}."))
+}
+
+fn with_explanation(check: &Check, message: String) -> String {
     match &check.explanation {
         Some(explanation) => format!("{message} {}", explanation.trim()),
         None => message,
@@ -164,15 +179,13 @@ fn quote_failure(outcome: &TaskOutcome) -> String {
     let sentence = |quote: &str| format!("{}. ", quote.trim_end_matches('.'));
 
     let mut text = String::new();
-    if let Some(test) = &exit.failed_test {
-        text += &sentence(test);
+    if let Some(line) = &exit.last_output {
+        text += &format!("Last output: `{line}`. ");
     }
     if let Some(error) = exit.describe_error() {
         text += &sentence(&error);
     }
-    if exit.failed_test.is_none()
-        && let Some(line) = &exit.last_line
-    {
+    if let Some(line) = &exit.last_line {
         text += &sentence(line);
     }
     text

@@ -1,19 +1,25 @@
 //! The results of a scenario's `[[check]]` tables, and its explanations of anomalies.
 
 mod describe;
+mod tasks;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use checker::formatting::{format_list, format_seconds};
-use checker::report::{Anomaly, CheckResult, Evidence, Score, Step};
+use checker::formatting::pluralize;
+use checker::report::{Anomaly, AnomalyKind, CheckResult, Evidence, FailureSite, Score, Step};
 
-use crate::event::{CheckEvent, CheckOutcome, Event, NodeEvent, NodeEventKind};
-use crate::timeline::{FaultTimeline, FaultWindow};
+use crate::event::{
+    CheckEvent, CheckFailure, CheckOutcome, Event, NodeEvent, NodeEventKind, SelfReport,
+    TaskOutcome, TestStatus,
+};
+use crate::timeline::FaultTimeline;
 use crate::workload::scenario::{Check, CheckTarget, Scenario, TaskPhase};
+pub use tasks::test_statuses;
+use tasks::{Attempt, TESTS_STAT, describe_faults, script_site};
 
-/// Maximum number of faults that the failure of a task lists.
-const MAX_LISTED_FAULTS: usize = 4;
+/// Maximum number of failed tests of one task that become anomalies.
+const MAX_FAILED_TESTS: usize = 100;
 
 /// Collects the outcomes that the engine reports for the checks of a scenario.
 pub(super) struct ScenarioResults<'a> {
@@ -21,7 +27,7 @@ pub(super) struct ScenarioResults<'a> {
     outcomes: Vec<Outcome>,
     /// A sentence for each word that `randomize` has replaced.
     replacements: Vec<String>,
-    runs: BTreeMap<Arc<str>, ProcessRuns>,
+    attempts: BTreeMap<Arc<str>, Attempt>,
 }
 
 /// The outcome of a check, with the process that the check is about.
@@ -30,21 +36,13 @@ struct Outcome {
     process: Arc<str>,
 }
 
-/// The starts and exits of a process.
-#[derive(Clone, Copy, Default)]
-struct ProcessRuns {
-    starts: u32,
-    /// The number of faults before the process last started or exited.
-    earlier_faults: usize,
-}
-
 impl<'a> ScenarioResults<'a> {
     pub(super) fn new(scenario: &'a Scenario) -> Self {
         Self {
             scenario,
             outcomes: Vec::new(),
             replacements: Vec::new(),
-            runs: BTreeMap::new(),
+            attempts: BTreeMap::new(),
         }
     }
 
@@ -58,15 +56,16 @@ impl<'a> ScenarioResults<'a> {
     fn on_node_event(&mut self, event: &NodeEvent, faults: &FaultTimeline) {
         match &event.kind {
             NodeEventKind::Starting(count) => {
-                let runs = ProcessRuns {
-                    starts: *count,
-                    earlier_faults: faults.windows().len(),
-                };
-                self.runs.insert(event.node.clone(), runs);
+                let attempt = Attempt::new(*count, faults.windows().len());
+                self.attempts.insert(event.node.clone(), attempt);
             }
             NodeEventKind::Exited(_) | NodeEventKind::Problem(_) => {
-                let runs = self.runs.entry(event.node.clone()).or_default();
-                runs.earlier_faults = faults.windows().len();
+                let attempt = self.attempts.entry(event.node.clone()).or_default();
+                attempt.earlier_faults = faults.windows().len();
+            }
+            NodeEventKind::Reported(report) if let SelfReport::Test(test) = &**report => {
+                let attempt = self.attempts.entry(event.node.clone()).or_default();
+                attempt.on_test(test.clone(), faults.windows().len());
             }
             NodeEventKind::Checked(check) => self.outcomes.push(Outcome {
                 event: CheckEvent::clone(check),
@@ -95,6 +94,13 @@ impl<'a> ScenarioResults<'a> {
                 }
             };
 
+            if let Some(outcome) = outcome
+                && let CheckTarget::Exit(_) = check.target
+                && let Some(attempt) = self.attempts.get(&outcome.process)
+                && !attempt.statuses().is_empty()
+            {
+                result = result.with_stat(TESTS_STAT, serde_json::json!(attempt.statuses()));
+            }
             result.score = Some(Score {
                 max_points: check.points,
                 is_required: check.is_required || check.points == 0,
@@ -117,49 +123,120 @@ impl<'a> ScenarioResults<'a> {
                 let reason = describe::describe_obstacle(check, process, obstacle);
                 CheckResult::unknown(&check.name, format!("Not tested: {reason}"))
             }
-            CheckOutcome::Failed(failure) => {
-                let summary = &describe::describe_failure(self.scenario, check, process, failure);
-                let mut anomaly = Anomaly::new(failure.kind(), summary);
-                if let CheckTarget::Exit(_) = check.target {
-                    for text in self.describe_task(process, faults) {
-                        anomaly.steps.push(Step { text, edge: None });
-                    }
+            CheckOutcome::Failed(failure) if let CheckTarget::Exit(_) = check.target => {
+                let anomalies = self.task_anomalies(check, process, failure, faults);
+                let mut summary = anomalies[0].summary.clone();
+                if anomalies.len() > 1 {
+                    summary += &format!(" ({})", pluralize(anomalies.len() - 1, "more failure"));
                 }
-                CheckResult::invalid(&check.name, summary, vec![anomaly])
+                CheckResult::invalid(&check.name, summary, anomalies)
+            }
+            CheckOutcome::Failed(failure) => {
+                let summary = describe::describe_failure(self.scenario, check, process, failure);
+                CheckResult::from_anomaly(&check.name, Anomaly::new(failure.kind(), summary))
             }
         }
     }
 
-    /// Describes the circumstances in which a task failed.
-    fn describe_task(&self, task: &str, faults: &FaultTimeline) -> Vec<String> {
-        let runs = self.runs.get(task).copied().unwrap_or_default();
-        let mut sentences = Vec::new();
-        if runs.starts > 1 {
-            sentences.push(format!(
-                "This was the last of {} attempts within `recovery`.",
-                runs.starts
+    /// Returns an anomaly for each failed test of a task, or else one for the whole task.
+    fn task_anomalies(
+        &self,
+        check: &Check,
+        task: &str,
+        failure: &CheckFailure,
+        faults: &FaultTimeline,
+    ) -> Vec<Anomaly> {
+        let no_attempt = Attempt::default();
+        let attempt = self.attempts.get(task).unwrap_or(&no_attempt);
+        let to_anomaly =
+            |kind, summary: String, site: Option<FailureSite>, earlier_faults| Anomaly {
+                site: site.map(Box::new),
+                nodes: vec![task.to_owned()],
+                steps: self.describe_attempt(
+                    task,
+                    attempt,
+                    describe_faults(faults, earlier_faults),
+                ),
+                ..Anomaly::new(kind, summary)
+            };
+
+        let mut anomalies = Vec::new();
+        if let CheckFailure::WrongExit(outcome) = failure
+            && matches!(check.target, CheckTarget::Exit(0))
+        {
+            for test in attempt
+                .tests_with(TestStatus::Failed)
+                .take(MAX_FAILED_TESTS)
+            {
+                let summary = describe::describe_failed_test(check, task, &test.result, outcome);
+                anomalies.push(to_anomaly(
+                    AnomalyKind::WrongExit,
+                    summary,
+                    Some(test.site()),
+                    test.earlier_faults,
+                ));
+            }
+        }
+
+        if anomalies.is_empty() || failure.kind() == AnomalyKind::TimedOut {
+            let site = match failure {
+                CheckFailure::WrongExit(TaskOutcome::Exited(exit)) => {
+                    Some(script_site(&check.name, exit))
+                }
+                _ => None,
+            };
+            let summary = describe::describe_failure(self.scenario, check, task, failure);
+            anomalies.push(to_anomaly(
+                failure.kind(),
+                summary,
+                site,
+                attempt.earlier_faults,
             ));
         }
+        anomalies
+    }
 
-        // The report has a section of its own for stalls.
-        let earlier: Vec<_> = faults.windows()[..runs.earlier_faults]
-            .iter()
-            .filter(|fault| fault.is_planned())
-            .collect();
-        if !earlier.is_empty() && self.scenario.has_phase(TaskPhase::Test) {
-            sentences.push(describe_faults(&earlier));
+    /// Describes the circumstances in which a task failed.
+    fn describe_attempt(&self, task: &str, attempt: &Attempt, faults: Option<String>) -> Vec<Step> {
+        let mut sentences = Vec::new();
+        if attempt.number > 1 {
+            sentences.push(format!(
+                "This was the last of {} attempts within `recovery`.",
+                attempt.number
+            ));
         }
-
-        if runs.starts > 0 {
+        if self.scenario.has_phase(TaskPhase::Test) {
+            sentences.extend(faults);
+        }
+        if attempt.number > 0 {
             sentences.push(format!(
                 "Its output is in nodes/{task}.stdout.log and .stderr.log."
             ));
         }
-        sentences
+        sentences.into_iter().map(Step::from).collect()
+    }
+
+    /// Names the test that was running when a task timed out.
+    fn name_hung_tests(&self, check: &mut CheckResult) {
+        for index in 0..check.anomalies.len() {
+            let anomaly = &mut check.anomalies[index];
+            if anomaly.kind == AnomalyKind::TimedOut
+                && let Some(task) = anomaly.nodes.first()
+                && let Some(attempt) = self.attempts.get(task.as_str())
+                && let Some(test) = attempt.tests_with(TestStatus::Running).last()
+            {
+                anomaly.site = Some(Box::new(test.site()));
+                check.extend_summary(index, &format!("It was running {}.", test.result.name));
+            }
+        }
     }
 
     /// Adds the replaced words and the texts of `[explain]` to the anomalies in `results`.
     pub(super) fn explain(&self, results: &mut [CheckResult]) {
+        for check in &mut *results {
+            self.name_hung_tests(check);
+        }
+
         for anomaly in results.iter_mut().flat_map(|check| &mut check.anomalies) {
             for replacement in &self.replacements {
                 let text = replacement.clone();
@@ -172,22 +249,6 @@ impl<'a> ScenarioResults<'a> {
                 anomaly.steps.push(Step { text, edge: None });
             }
         }
-    }
-}
-
-/// Lists the last few of the faults before a task failed.
-fn describe_faults(faults: &[&FaultWindow]) -> String {
-    let count = faults.len();
-    let descriptions: Vec<String> = faults[count.saturating_sub(MAX_LISTED_FAULTS)..]
-        .iter()
-        .map(|fault| format!("\"{}\" at {}", fault.spec, format_seconds(fault.start_ns)))
-        .collect();
-
-    let list = format_list(&descriptions);
-    if count > MAX_LISTED_FAULTS {
-        format!("The last of {count} earlier faults: {list}.")
-    } else {
-        format!("Earlier faults: {list}.")
     }
 }
 

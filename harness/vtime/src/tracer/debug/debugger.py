@@ -1,32 +1,31 @@
 """Starts pdb for `splitbrain debug`. The other side is pdb.rs.
 
-Until the first stop, this loads no module and traces nothing, so the replay stays the same.
+sitecustomize.py loads this file at the first stop, and provides `request`.
 """
-import _signal, _thread, os, sys
+import _thread, os, sys
 
-CONSOLE_FD, STOP_SIGNAL = 0x70646200, 57
+MAX_BYTES = 1 << 16
 FETCH, FREEZE, THAW, WRITE, READ, QUIT = range(6)
-LIBRARIES = ("/lib/python", "/lib64/python", "-packages/", "<", "maelstrom.py", "sitecustomize.py")
+LIBRARIES = ("/lib/python", "/lib64/python", "-packages/", "<", "maelstrom.py", "/virtual-hooks/")
 
 debuggers, breakpoints, callbacks = {}, {}, []
 # The body of the awaited message, whether a stop is still due, and whether the body has been parsed.
 body, is_due, is_parsed = None, False, False
 
 
-def call(request, data=b"\0"):
-    buffer = bytearray(data)
-    return buffer[: os.preadv(CONSOLE_FD, [buffer], request)].decode(errors="replace")
+def is_own(frame):
+    return not any(part in frame.f_code.co_filename for part in LIBRARIES)
 
 
 def frozen(function):
     """Makes a function take no virtual time."""
 
     def wrapper(*args):
-        call(FREEZE)
+        request(FREEZE)
         try:
             return function(*args)
         finally:
-            call(THAW)
+            request(THAW)
 
     return wrapper
 
@@ -35,10 +34,10 @@ class Terminal:
     encoding = "utf-8"
 
     def write(self, text):
-        call(WRITE, text.encode(errors="replace"))
+        request(WRITE, text)
 
     def readline(self):
-        return call(READ, 1 << 16)
+        return request(READ, " " * MAX_BYTES)
 
     def flush(self):
         pass
@@ -53,7 +52,7 @@ def debugger():
         interaction = frozen(pdb.Pdb.interaction)
 
         def do_quit(self, _):
-            call(QUIT)
+            request(QUIT)
             os._exit(0)
 
         do_q = do_exit = do_EOF = do_quit
@@ -77,14 +76,13 @@ def watch(frame, event, argument, is_new=False):
     """Traces a thread until it reaches the handler or a breakpoint."""
     global is_due, is_parsed
     file = frame.f_code.co_filename
-    is_own = not any(part in file for part in LIBRARIES)
     if event == "call":
-        if is_due and is_parsed and is_own:
+        if is_due and is_parsed and is_own(frame):
             return lambda *args: watch(*args, is_new=True)
         return watch if is_due or file in breakpoints else None
     has_message = is_due and (body is None or any(map(holds_message, list(frame.f_locals.values()))))
     is_parsed |= has_message and file != __file__
-    is_handler = is_due and is_own and (has_message or is_new)
+    is_handler = is_due and is_own(frame) and (has_message or is_new)
     if event != "line" or not (is_handler or frame.f_lineno in breakpoints.get(file, ())):
         return watch
     is_due &= not is_handler
@@ -142,34 +140,57 @@ def trace_all_threads():
     sys.settrace(watch)
 
 
-@frozen
-def fetch_request(*_):
-    global body, is_due
-    text = call(FETCH, 1 << 16)
-    if text:
-        import json
+def prompt_in(frame):
+    """Opens the prompt in a caller. pdb would trace itself, unless a trace function starts it."""
 
-        body = json.loads(text) if len(text.encode()) < 1 << 16 else None
-        trace_all_threads()
+    def start(*_):
+        it = debugger()
+        it.set_trace(frame)
+        it.set_step()
+        it.trace_dispatch(frame, "line", None)
+
+    sys.settrace(start)
+    is_own(frame)
+
+
+@frozen
+def stop(frame):
+    """Fetches the request to stop. The signal has interrupted `frame`, which is None at startup."""
+    global body, is_due
+    import json
+
+    text = request(FETCH, " " * MAX_BYTES)
+    is_immediate = text == "now"
+    is_complete = 0 < len(text.encode()) < MAX_BYTES
+    body = json.loads(text) if is_complete and not is_immediate else None
+    trace_all_threads()
+
+    if is_immediate and frame:
+        own = frame
+        while own and not is_own(own):
+            own = own.f_back
+        prompt_in(own or frame)
+    else:
         is_due = True
 
 
-def post_mortem(kind, error, traceback):
-    Terminal().write(f"Uncaught {error!r}\n")
+def set_trace(frame):
+    debugger().set_trace(frame)
+
+
+@frozen
+def post_mortem(label, error, traceback):
+    """Opens the prompt in the innermost frame of the program's own code."""
+    entries = []
+    while traceback:
+        entries.append(traceback)
+        traceback = traceback.tb_next
+    while not is_own(entries[-1].tb_frame) and any(is_own(entry.tb_frame) for entry in entries):
+        entries.pop()
+    for entry in reversed(entries):
+        traceback = type(entry)(traceback, entry.tb_frame, entry.tb_lasti, entry.tb_lineno)
+
+    Terminal().write(f"{label} {error!r}\n")
     it = debugger()
     it.reset()
     it.interaction(None, traceback)
-    sys.__excepthook__(kind, error, traceback)
-
-
-sys.breakpointhook = lambda *_, **__: debugger().set_trace(sys._getframe(1))
-sys.excepthook = post_mortem
-_signal.signal(STOP_SIGNAL, fetch_request)
-
-sys.path[:] = [it for it in sys.path if it != os.path.dirname(__file__)]
-fetch_request()
-
-# Run the module that this one hides, if there is one. An import would read the clock.
-hidden = sys.modules["_frozen_importlib_external"].PathFinder.find_spec(__name__)
-if hidden and hidden.loader:
-    exec(hidden.loader.get_code(__name__), {"__name__": __name__, "__file__": hidden.origin})

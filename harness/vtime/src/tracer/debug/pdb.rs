@@ -2,23 +2,21 @@
 //! `syscalls::hooks` decodes its requests.
 
 use std::io;
-use std::os::unix::ffi::OsStrExt;
 
 use super::Debugger;
 use crate::command::TimeNs;
-use crate::model::runtimes::prepend_python_path;
-use crate::stubs::StubDir;
+
 use crate::tracer::state::ThreadId;
 use crate::tracer::tasks::Tasks;
 
-/// The name of the module that Python loads at startup.
-pub(crate) const HOOK_FILE: &str = "sitecustomize.py";
 /// The signal that makes a program fetch its stop request.
 pub(crate) const STOP_SIGNAL: i32 = 57;
 
 pub(super) struct Console {
     /// The node that must stop, and the argument of `World::start_pdb`.
     request: Option<(usize, String)>,
+    /// The node that stops at its failures.
+    debugged_node: Option<usize>,
     /// The thread that runs pdb's own code, and the local time at which it stays.
     frozen: Option<(ThreadId, TimeNs)>,
     prompt_count: u64,
@@ -46,21 +44,14 @@ pub(crate) enum Request {
 }
 
 impl Debugger {
-    /// Enables pdb, and writes its hook to the directory of the stubs.
-    pub(crate) fn enable_pdb(
-        &mut self,
-        stubs: &mut StubDir,
-        print: fn(&str) -> io::Result<()>,
-    ) -> io::Result<()> {
+    pub(crate) fn enable_pdb(&mut self, print: fn(&str) -> io::Result<()>) {
         self.pdb = Some(Console {
+            debugged_node: None,
             request: None,
             frozen: None,
             prompt_count: 0,
             print,
         });
-
-        let dir = stubs.ensure_directory().ok_or(io::ErrorKind::NotFound)?;
-        std::fs::write(dir.join(HOOK_FILE), include_str!("debugger.py"))
     }
 
     /// Sets the reply to the next [`Request::Fetch`] of `node`.
@@ -74,13 +65,21 @@ impl Debugger {
         self.pdb.as_ref().map_or(0, |console| console.prompt_count)
     }
 
-    /// Makes a starting interpreter load `sitecustomize.py`, if pdb is enabled.
-    pub(crate) fn add_pdb_hook(&self, stubs: &mut StubDir, env: &mut Vec<Vec<u8>>) {
-        if self.has_pdb()
-            && let Some(dir) = stubs.ensure_directory()
-        {
-            prepend_python_path(env, dir.as_os_str().as_bytes());
+    /// Makes `node` stop at each failed test and each uncaught exception.
+    pub(crate) fn stop_at_failures(&mut self, node: usize) {
+        if let Some(console) = &mut self.pdb {
+            console.debugged_node = Some(node);
         }
+    }
+
+    pub(crate) fn stops_at_failures(&self, node: usize) -> bool {
+        self.pdb
+            .as_ref()
+            .is_some_and(|console| console.debugged_node == Some(node))
+    }
+
+    pub(crate) fn is_pdb_stop_due(&self, node: usize) -> bool {
+        matches!(&self.pdb, Some(Console { request: Some((target, _)), .. }) if *target == node)
     }
 
     /// If the thread runs pdb's own code, takes back the time that it has used, and returns `true`.

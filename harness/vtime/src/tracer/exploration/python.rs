@@ -2,14 +2,11 @@
 //!
 //! The hook has no more privileges than the program, so its requests are untrusted.
 
-use std::fs;
-use std::io;
-
 use super::Occasion;
-use crate::aliases::HOOKS_ROOT;
+
 use crate::command::{SchedulingPolicy, TimeNs};
 use crate::model::entropy::stable_hash;
-use crate::model::runtimes::prepend_python_path;
+
 use crate::switch::{Actor, SwitchPoint};
 use crate::tracer::World;
 use crate::tracer::instrumentation::Instrumentation;
@@ -19,38 +16,14 @@ use crate::tracer::state::ThreadId;
 const MAX_LINE_BYTES: usize = 100;
 
 impl World {
-    /// Makes a starting interpreter load the hook.
-    pub(in crate::tracer) fn add_python_hook(&mut self, env: &mut Vec<Vec<u8>>) {
-        let result = self.write_python_hook();
-        if self.failures.check_resources(result).is_some() {
-            prepend_python_path(env, HOOKS_ROOT.as_bytes());
-        }
-    }
-
-    fn write_python_hook(&mut self) -> io::Result<()> {
-        let mut aliases = self.aliases().clone();
-        if aliases.real_path(HOOKS_ROOT.as_bytes()).is_some() {
-            return Ok(());
-        }
-
-        let dir = self
-            .stub_directory()
-            .ok_or(io::ErrorKind::NotFound)?
-            .join("hooks");
-        fs::create_dir(&dir)?;
-        fs::write(dir.join("sitecustomize.py"), include_str!("switches.py"))?;
-        // Otherwise, the bytecode would be cached only without a sandbox.
-        fs::write(dir.join("__pycache__"), "")?;
-        aliases.add_hooks(&dir);
-        self.set_aliases(aliases);
-        Ok(())
-    }
-
     /// Records that the hook is loaded. Returns its seed, and the mean distance between switches.
     pub(in crate::tracer) fn on_python_hook(&mut self, id: ThreadId) -> Option<(u64, u32)> {
         let SchedulingPolicy::Explore { seed, yield_one_in } = self.settings.schedule else {
             return None;
         };
+        if !self.may_stall() {
+            return None;
+        }
         if self.breakpoints(id).is_none() {
             self.thread_process_mut(id).instrumentation = Instrumentation::None;
         }

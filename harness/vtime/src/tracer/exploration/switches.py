@@ -2,17 +2,15 @@
 
 CPython 3.10 and later hand over the interpreter lock at the start of a function, at a backward
 jump, and after a call of C code. Older versions do so there too. This hook switches nowhere else,
-and traces nothing until the program starts a thread.
+and traces nothing until the program starts a thread. sitecustomize.py provides `request`.
 """
-import _thread, os, sys
+import _thread, sys
 
 # A test may replace these with mocks.
-from builtins import any, bytearray, hasattr, hash, len, list, type
-from os import preadv
+from builtins import any, hasattr, hash, len, list, type
 
-HOOK_FD = 0x70646200
-START, SWITCH, OVERTAKERS = range(100, 103)
-LIBRARIES = ("/lib/python", "/lib64/python", "-packages/", "<frozen", "sitecustomize.py")
+SWITCH, OVERTAKERS = 101, 102
+LIBRARIES = ("/lib/python", "/lib64/python", "-packages/", "<frozen", "/virtual-hooks/")
 CALLS = "CALL CALL_METHOD CALL_FUNCTION CALL_FUNCTION_KW CALL_FUNCTION_EX"
 JUMPS = "JUMP_BACKWARD JUMP_ABSOLUTE POP_JUMP_BACKWARD_IF_TRUE POP_JUMP_BACKWARD_IF_FALSE"
 # The flags of generators and coroutines, which do not always check for a switch when they resume.
@@ -36,11 +34,6 @@ suspended = {}
 thread_count = 0
 this_thread = _thread._local()
 event_counts = {}
-
-
-def request(kind, text):
-    buffer = bytearray(text.encode(errors="replace"))
-    return buffer[: preadv(HOOK_FD, [buffer], kind)]
 
 
 def file_name(frame):
@@ -229,26 +222,10 @@ def with_tracing(start_thread):
     return start
 
 
-def install():
+def install(*schedule):
+    global seed, one_in
+    seed, one_in = schedule
     for module, prefix in (_thread, ""), (sys.modules.get("threading"), "_"):
         for name in prefix + "start_new_thread", prefix + "start_joinable_thread":
             if hasattr(module, name):
                 setattr(module, name, with_tracing(getattr(module, name)))
-
-
-def hide():
-    """Removes this directory from the search path, and runs the module that this one hides."""
-    directory = os.path.dirname(__file__)
-    sys.path[:] = [entry for entry in sys.path if entry != directory]
-    others = [entry for entry in os.environ.pop("PYTHONPATH", directory).split(":") if entry != directory]
-    if others:
-        os.environ["PYTHONPATH"] = ":".join(others)
-
-    hidden = sys.modules["_frozen_importlib_external"].PathFinder.find_spec(__name__)
-    if hidden and hidden.loader:
-        exec(hidden.loader.get_code(__name__), {"__name__": __name__, "__file__": hidden.origin})
-
-
-seed, one_in = map(int, request(START, " " * 64).split())
-install()
-hide()

@@ -1,12 +1,12 @@
-//! Decodes the system calls by which the hooks in Python talk to pdb's console and to exploration.
+//! Decodes the system calls by which the hook in Python talks to the tracer.
 //!
 //! A hook calls `preadv` on a descriptor that cannot exist, and the offset selects a request. The
 //! program therefore needs no hole in its sandbox.
 
 use super::{Syscall, SyscallAction};
-use crate::aliases::HOOKS_ROOT;
+
 use crate::tracer::World;
-use crate::tracer::debug::pdb::{HOOK_FILE, Request};
+use crate::tracer::debug::pdb::Request;
 
 const HOOK_FD: i32 = 0x7064_6200;
 const MAX_BYTES: u64 = 1 << 20;
@@ -18,23 +18,17 @@ const THAW: u64 = 2;
 const WRITE: u64 = 3;
 const READ: u64 = 4;
 
-// The offsets that select a request of exploration.
+// The offsets of the requests that also occur without a debugger.
 const START: u64 = 100;
 const SWITCH: u64 = 101;
 const OVERTAKERS: u64 = 102;
+const IS_STOP_DUE: u64 = 103;
+const IS_DEBUGGED: u64 = 104;
+const HAS_DEBUGGER: u64 = 105;
+const TEST: u64 = 106;
 
 /// Handles a request, or returns `None` for any other system call.
 pub(super) fn intercept(world: &mut World, call: &Syscall) -> Option<SyscallAction> {
-    if !world.debugger.has_pdb() && !world.is_exploring() {
-        return None;
-    }
-
-    // The original run did not load the hook.
-    if opens_pdb_hook(world, call) {
-        serve_pdb(world, call, FREEZE, b"");
-        return None;
-    }
-
     let is_preadv = matches!(call.number, libc::SYS_preadv | libc::SYS_preadv2);
     if !is_preadv || call.int_arg(0) != HOOK_FD {
         return None;
@@ -50,17 +44,26 @@ pub(super) fn intercept(world: &mut World, call: &Syscall) -> Option<SyscallActi
     if offset >= START {
         world.count_busy_syscall(call.thread);
     }
+    let node = world.node_index(call.thread);
     let reply = match offset {
-        START => {
-            let (seed, one_in) = world.on_python_hook(call.thread)?;
-            format!("{seed} {one_in}")
-        }
+        START => match world.on_python_hook(call.thread) {
+            Some((seed, one_in)) => format!("{seed} {one_in}"),
+            None => String::new(),
+        },
+        SWITCH | OVERTAKERS if !world.is_exploring() => return None,
         SWITCH => match world.on_python_switch(call.thread, &text) {
             Some(stall_ns) => return Some(SyscallAction::Stall(stall_ns)),
             None => String::new(),
         },
         OVERTAKERS => {
             world.on_python_overtakers(call.thread, &text);
+            String::new()
+        }
+        IS_STOP_DUE => to_reply(world.debugger.is_pdb_stop_due(node)),
+        IS_DEBUGGED => to_reply(world.debugger.stops_at_failures(node)),
+        HAS_DEBUGGER => to_reply(world.debugger.has_pdb()),
+        TEST => {
+            world.on_test_record(call.thread, &text);
             String::new()
         }
         _ => serve_pdb(world, call, offset, &buffer)?,
@@ -89,10 +92,7 @@ fn serve_pdb(world: &mut World, call: &Syscall, offset: u64, buffer: &[u8]) -> O
     world.debugger.serve_pdb(request)
 }
 
-fn opens_pdb_hook(world: &World, call: &Syscall) -> bool {
-    let path = String::from_utf8_lossy(call.path.as_deref().unwrap_or_default());
-    call.number == libc::SYS_openat
-        && path.ends_with(HOOK_FILE)
-        && world.files.stubs.contains(&path)
-        && !call.given_path.starts_with(HOOKS_ROOT.as_bytes())
+/// Returns a reply that Python takes as this Boolean.
+fn to_reply(is_true: bool) -> String {
+    if is_true { "1" } else { "" }.to_owned()
 }

@@ -39,7 +39,7 @@ const actions = {
     const finding = run.findings[at];
     const [own, related] = [finding.messages, finding.related].map((ids) => positions(run.id, ids));
     const [shown, ops] = [stepsOfFinding(run, finding), positions(run.line, finding.lines)];
-    const step = run.sent[[...own, ...related].find((message) => isLost(run, message)) ?? own.at(-1)] ?? shown.indexOf(1);
+    const step = run.sent[[...own, ...related].find((message) => isLost(run, message)) ?? own.at(-1)] ?? finding.node_events[0] ?? -1;
     // An anomaly that concerns the whole run has no messages, so show the middle of the run as a sample.
     const middle = shown.length >> 1;
     if (step < 0) unfold(run, shown, middle - UNFOLDED, middle + UNFOLDED);
@@ -100,7 +100,8 @@ function onKey(event) {
 
 /** Jumps to the URL fragment. For example, `#396` selects message 396, and `#stale-read` the first such anomaly. */
 function followAddress() {
-  const finding = run.findings.findIndex(({ kind }) => `#${kind}` === location.hash);
+  const fragment = new URLSearchParams(`to=${location.hash.slice(1)}`).get("to");
+  const finding = run.findings.findIndex(({ kind, identity }) => [kind, identity].includes(fragment));
   if (finding >= 0) return actions.finding(finding);
   const [message] = positions(run.id, [parseInt(location.hash.slice(1), 10)]);
   if (message !== undefined) actions.around(run.sent[message]);

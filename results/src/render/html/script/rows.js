@@ -31,7 +31,22 @@ function stepsOfFinding(run, finding) {
     if (event === FAULT && matters[run.about[step]]) shown[step] = 1;
   });
   for (const step of finding.node_events) shown[step] = 1;
+  if (messages.length === 0) showEarlierFaults(run, shown, finding.node_events[0] ?? 0);
   return shown;
+}
+
+/** Shows the last faults before the step `failure`, each with the last message that was sent before it. */
+function showEarlierFaults(run, shown, failure) {
+  const MAX_FAULTS = 4;
+  const starts = new Map();
+  for (let step = 0; step < failure; step++) {
+    if (run.event[step] === FAULT && !starts.has(run.about[step])) starts.set(run.about[step], step);
+  }
+  for (const start of [...starts.values()].slice(-MAX_FAULTS)) {
+    const sent = run.event.lastIndexOf(SEND, start);
+    if (sent >= 0) show(run, shown, sent);
+    shown[start] = 1;
+  }
 }
 
 /** Returns a visibility mask for the messages that match a search, and for all faults. */

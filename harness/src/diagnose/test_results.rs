@@ -1,0 +1,254 @@
+//! Reads the result of each test from the output of a test runner.
+//!
+//! In virtual time, unittest and pytest send records through the tracer instead.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
+
+use checker::formatting::truncate;
+use regex::{Captures, Regex};
+use results::quote::strip_ansi;
+use serde::Deserialize;
+use workloads::event::{TestResult, TestStatus};
+
+use super::CrashInfo;
+use super::location::{base_name, is_library_path};
+use super::test_output::compile;
+
+const MAX_TEXT_CHARS: usize = 200;
+
+/// The output of one runner. Each header starts a section, which ends at the next one.
+struct Format {
+    /// One of these occurs in the output. Searching for them saves compiling the patterns.
+    markers: &'static [&'static str],
+    /// A line about one test, with the groups `name` and `status`. The default is a failure.
+    header: &'static str,
+    /// The places that a section names, in the group `at`.
+    location: &'static str,
+    /// The messages in a section, in the group `error`.
+    error: &'static str,
+    /// Whether the last match of these two explains a failure, rather than the first.
+    is_cause_last: bool,
+}
+
+const FORMATS: [Format; 8] = [
+    // go test. Logs look like errors, but the last line is most likely one.
+    Format {
+        markers: &["=== RUN", "--- FAIL"],
+        header: r"^ *(?:===|---) (?<status>[A-Z]+):? +(?<name>[^ \n]+)",
+        location: r"^ +(?<at>[^ \n]+\.go:\d+):",
+        error: r"^(?: +[^ \n]+\.go:\d+: |[ \t]+Error:[ \t]+)(?<error>.+)",
+        is_cause_last: true,
+    },
+    // cargo test
+    Format {
+        markers: &["test result: ", "running "],
+        header: r"^(?:test|----) (?<name>[^ \n]+) (?:\.\.\. (?<status>ok|FAILED|ignored|$)|stdout ----)",
+        location: r"panicked at (?<at>[^:\n]+:\d+)",
+        error: r"panicked at .*\n(?<error>.+)",
+        is_cause_last: false,
+    },
+    // TAP, as in `node --test`
+    Format {
+        markers: &["ok 1"],
+        header: r"^ *(?<status>ok|not ok) \d+ (?:- )?(?<name>.+?)(?<skip> # (?i:skip|todo).*)?$",
+        location: r"(?<at>[^ (\n]+:\d+):\d+\)?$",
+        error: r"^ +(?:error|message): (?:\|-\n)?(?<error>.+)",
+        is_cause_last: false,
+    },
+    // pytest
+    Format {
+        markers: &["= FAILURES =", "= ERRORS ="],
+        header: r"^_+ (?:ERROR at [a-z]+ of )?(?<name>[^_ ].*) _+$",
+        location: r"^(?<at>[^ \n]+\.py:\d+):(?: in .*| ?[A-Za-z]*)$",
+        error: r"(?:^[^E\n].*|^)\nE +(?<error>.+)",
+        is_cause_last: true,
+    },
+    // The summary of pytest
+    Format {
+        markers: &["::"],
+        header: r"^(?:FAILED|ERROR) (?<name>[^ \n]+::[^ \n]+)",
+        location: r"^(?<at>[^ \n]+\.py:\d+):",
+        error: r" - (?<error>.+)",
+        is_cause_last: false,
+    },
+    // unittest
+    Format {
+        markers: &["\nRan "],
+        header: r"^(?:FAIL|ERROR): (?<name>[^ \n]+) \(",
+        location: r#"File "(?<at>.*", line \d+)"#,
+        error: r"^  .*\n(?<error>[A-Za-z].*)",
+        is_cause_last: true,
+    },
+    // Maven
+    Format {
+        markers: &["Tests run: "],
+        header: r"^\[ERROR\] (?<name>[^ \n]+) [ -]*Time elapsed.*<<<",
+        location: r"\((?<at>[^ (\n]*(?:Test|Tests|IT)\.(?:java|kt):\d+)\)",
+        error: r"<<<.*\n(?<error>.+)",
+        is_cause_last: false,
+    },
+    // Jest, and the `spec` reporter of Node.js
+    Format {
+        markers: &["Tests: ", "ℹ tests "],
+        header: r"^ *(?<status>[✓✔✕✖●﹣]) (?:.* › )?(?<name>.*?[^:\n])(?: \([0-9.]+ ?ms\).*)?$",
+        location: r"(?<at>[^ (\n]+:\d+):\d+\)?(?: \{)?$",
+        error: r"\n+ +(?<error>[A-Za-z'].*)",
+        is_cause_last: false,
+    },
+];
+
+/// A line of `go test -json`.
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct GoEvent {
+    test: Option<String>,
+    #[serde(default)]
+    output: String,
+}
+
+/// Joins the output of a task, without colors. Events of Go become the text of `go test -v`.
+pub(super) fn plain_output(stdout: &[String], stderr: &[String]) -> String {
+    let mut text = String::new();
+    let mut current_test = None;
+    for line in stdout.iter().chain(stderr) {
+        if line.contains("\"Action\":")
+            && let Ok(event) = serde_json::from_str::<GoEvent>(line)
+        {
+            if let Some(test) = &event.test
+                && event.test != current_test
+            {
+                text += &format!("=== NAME {test}\n");
+            }
+            current_test = event.test;
+            text += &event.output;
+        } else {
+            text += line;
+            text.push('\n');
+        }
+    }
+    strip_ansi(&text)
+}
+
+/// Parses a [`vtime::EventKind::TestRecord`].
+pub(crate) fn parse_test_record(record: &str) -> Option<TestResult> {
+    let mut lines = record.split('\n');
+    Some(TestResult {
+        status: lines.next()?.parse().ok()?,
+        name: lines.next().and_then(to_text)?,
+        location: lines.next().and_then(to_text),
+        error: lines.next().and_then(to_text),
+    })
+}
+
+/// Returns the tests that the output names, in order. Takes time linear in its length.
+pub(crate) fn parse_tests(stdout: &[String], stderr: &[String]) -> Vec<TestResult> {
+    let output = plain_output(stdout, stderr);
+    FORMATS
+        .iter()
+        .filter(|format| format.markers.iter().any(|marker| output.contains(marker)))
+        .map(|format| combine(format.parse_sections(&output)))
+        .find(|tests| !tests.is_empty())
+        .unwrap_or_default()
+}
+
+impl Format {
+    fn parse_sections(&self, output: &str) -> Vec<TestResult> {
+        let location_regex = LazyLock::new(|| compile(self.location));
+        let error_regex = LazyLock::new(|| compile(self.error));
+        let headers: Vec<Captures<'_>> = compile(self.header).captures_iter(output).collect();
+        let start_of = |header: &Captures<'_>| header.get(0).map_or(0, |line| line.start());
+
+        let mut results = Vec::new();
+        for (index, header) in headers.iter().enumerate() {
+            let end = headers.get(index + 1).map_or(output.len(), start_of);
+            let section = &output[start_of(header)..end];
+            // Node.js reports a suite like a test, and Jest does so for its log.
+            if section.contains("type: 'suite'") || header[0].ends_with("● Console") {
+                continue;
+            }
+
+            let mut result = TestResult {
+                name: truncate(&header["name"], MAX_TEXT_CHARS),
+                status: parse_status(header),
+                location: self
+                    .find_cause(&location_regex, section)
+                    .and_then(|place| to_text(&base_name(place).replace("\", line ", ":"))),
+                error: self.find_cause(&error_regex, section).and_then(to_text),
+            };
+            if let Some(panic) = find_go_panic(section) {
+                result.location = panic.location;
+                result.error = Some(panic.error);
+            }
+            results.push(result);
+        }
+        results
+    }
+
+    /// Returns the message, or the place outside of libraries, that explains a failure.
+    fn find_cause<'a>(&self, regex: &Regex, section: &'a str) -> Option<&'a str> {
+        let mut matches = regex.captures_iter(section).filter_map(|captures| {
+            let place = captures
+                .name("at")
+                .filter(|place| !is_library_path(place.as_str()));
+            place.or(captures.name("error"))
+        });
+        let cause = if self.is_cause_last {
+            matches.last()
+        } else {
+            matches.next()
+        };
+        cause.map(|text| text.as_str())
+    }
+}
+
+fn parse_status(header: &Captures<'_>) -> TestStatus {
+    match header.name("status").map(|word| word.as_str()) {
+        _ if header.name("skip").is_some() => TestStatus::Skipped,
+        Some("SKIP" | "ignored" | "﹣") => TestStatus::Skipped,
+        Some("PASS" | "ok" | "✓" | "✔") => TestStatus::Passed,
+        Some("FAIL" | "FAILED" | "not ok" | "✕" | "✖" | "●") | None => TestStatus::Failed,
+        Some(_) => TestStatus::Running,
+    }
+}
+
+fn find_go_panic(section: &str) -> Option<CrashInfo> {
+    let start = section.find("\npanic: ")?;
+    CrashInfo::from_stderr(&Vec::from_iter(section[start..].lines().map(str::to_owned)))
+}
+
+/// Merges the sections about each test.
+fn combine(sections: Vec<TestResult>) -> Vec<TestResult> {
+    let mut tests: Vec<TestResult> = Vec::new();
+    let mut indices = BTreeMap::new();
+    let mut failed_parents = BTreeSet::new();
+    for section in sections {
+        if section.status == TestStatus::Failed
+            && let Some((parent, _)) = section.name.rsplit_once('/')
+        {
+            failed_parents.insert(parent.to_owned());
+        }
+
+        let index = *indices.entry(section.name.clone()).or_insert(tests.len());
+        match tests.get_mut(index) {
+            Some(test) => test.merge(section),
+            None => tests.push(section),
+        }
+    }
+
+    // A test of Go fails along with its subtests.
+    tests.retain(|test| !failed_parents.contains(&test.name));
+    for test in tests
+        .iter_mut()
+        .filter(|test| test.status != TestStatus::Failed)
+    {
+        test.location = None;
+        test.error = None;
+    }
+    tests
+}
+
+fn to_text(text: &str) -> Option<String> {
+    let text = text.trim();
+    (!text.is_empty()).then(|| truncate(text, MAX_TEXT_CHARS))
+}

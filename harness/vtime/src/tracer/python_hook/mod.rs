@@ -1,0 +1,62 @@
+//! Makes Python programs load `sitecustomize.py`, which loads the other files as it needs them.
+//!
+//! The hook has no more privileges than the program, so its requests are untrusted.
+
+use std::{fs, io};
+
+use super::World;
+use super::state::ThreadId;
+use crate::aliases::HOOKS_ROOT;
+use crate::model::runtimes::prepend_python_path;
+
+const FILES: [(&str, &str); 6] = [
+    ("sitecustomize.py", include_str!("sitecustomize.py")),
+    ("bytecode.py", include_str!("bytecode.py")),
+    ("runners.py", include_str!("runners.py")),
+    ("debugger.py", include_str!("../debug/debugger.py")),
+    ("switches.py", include_str!("../exploration/switches.py")),
+    // Otherwise, the bytecode would be cached only without a sandbox.
+    ("__pycache__", ""),
+];
+
+/// The limits on the records of tests that wait to be reported.
+const MAX_PENDING_RECORDS: usize = 10_000;
+const MAX_RECORD_BYTES: usize = 1000;
+
+impl World {
+    /// Makes a starting interpreter load the hook.
+    pub(super) fn add_python_hook(&mut self, env: &mut Vec<Vec<u8>>) {
+        let result = self.write_python_hook();
+        if self.failures.check_resources(result).is_some() {
+            prepend_python_path(env, HOOKS_ROOT.as_bytes());
+        }
+    }
+
+    fn write_python_hook(&mut self) -> io::Result<()> {
+        if self.aliases().real_path(HOOKS_ROOT.as_bytes()).is_some() {
+            return Ok(());
+        }
+
+        let dir = self
+            .stub_directory()
+            .ok_or(io::ErrorKind::NotFound)?
+            .join("hooks");
+        fs::create_dir(&dir)?;
+        for (name, text) in FILES {
+            fs::write(dir.join(name), text)?;
+        }
+
+        let mut aliases = self.aliases().clone();
+        aliases.add_hooks(&dir);
+        self.set_aliases(aliases);
+        Ok(())
+    }
+
+    pub(super) fn on_test_record(&mut self, id: ThreadId, text: &str) {
+        let node = self.node_index(id);
+        let records = &mut self.nodes[node].test_records;
+        if records.len() < MAX_PENDING_RECORDS {
+            records.push(text[..text.floor_char_boundary(MAX_RECORD_BYTES)].to_owned());
+        }
+    }
+}
