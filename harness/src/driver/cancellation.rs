@@ -84,6 +84,8 @@ pub struct Cancellation {
     pub limits: RunLimits,
     /// Deadline of the current run.
     deadline: Option<Deadline>,
+    /// The latest deadline of any run.
+    pub(crate) cutoff: Option<Instant>,
 }
 
 /// The time at which a run exceeds its wall-clock limit.
@@ -106,6 +108,7 @@ impl Cancellation {
             requests,
             limits,
             deadline: None,
+            cutoff: None,
         }
     }
 
@@ -114,8 +117,10 @@ impl Cancellation {
         let limit = self.limits.wall_limit(length_s);
         tracing::debug!(?limit, "wall-clock limit set");
         deadline::start_step(limit);
+
+        let time = Instant::now() + limit;
         self.deadline = Some(Deadline {
-            time: Instant::now() + limit,
+            time: self.cutoff.map_or(time, |cutoff| cutoff.min(time)),
             limit,
         });
     }

@@ -50,16 +50,21 @@ impl Plan {
             nodes[0] = 0;
         }
 
-        let reacts_at_once = random.random_ratio(2, 3);
-        let reaction_ns = if reacts_at_once {
-            0
-        } else {
-            (MAX_REACTION_NS * random.next_f64().powi(2)) as u32
-        };
+        let reaction_ns = sample_reaction_ns(random);
         fault.trigger = Trigger::MainPhase;
         fault.aim.event = Some(AwaitedEvent {
             name: name.to_owned(),
             reaction_ns,
         });
+    }
+}
+
+/// Samples the time between a trigger and its fault. Half of the faults are immediate.
+pub(super) fn sample_reaction_ns(random: &mut RandomStream) -> u32 {
+    let reacts_at_once = random.random_ratio(1, 2);
+    if reacts_at_once {
+        0
+    } else {
+        (MAX_REACTION_NS * random.next_f64().powi(2)) as u32
     }
 }

@@ -93,6 +93,8 @@ pub enum Trigger {
     Packet {
         /// The position of the packet, from 1, among those since a test first sent or received one.
         number: u64,
+        /// The time between the packet and the fault. With 0, its recipient has yet to read it.
+        reaction_ns: u32,
         /// Whether the fault is left out if that packet precedes the plan's fork.
         needs_fork: bool,
     },

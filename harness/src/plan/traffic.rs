@@ -4,6 +4,7 @@
 //! Each fault waits for a packet instead, which also puts it between two steps of a request. The
 //! packets are on a logarithmic scale, so that tests of any length get faults in every part.
 
+use super::events::sample_reaction_ns;
 use super::{Plan, PlannedFault, Trigger};
 
 /// The scale is nearly linear for this many packets.
@@ -18,18 +19,21 @@ impl Plan {
             return;
         }
 
+        let mut random = self.seed.stream("faults/packets");
         for fault in faults {
             let fraction = fault.begin_ns as f64 / 1e9 / self.options.time_limit;
             let growth = (MAX_PACKETS / LINEAR_PACKETS).powf(fraction);
             let number = 1 + (LINEAR_PACKETS * (growth - 1.0)) as u64;
             fault.trigger = Trigger::Packet {
                 number,
+                reaction_ns: sample_reaction_ns(&mut random),
                 needs_fork: false,
             };
         }
     }
 
-    /// Returns whether random faults last for their whole `nemesis_duration`, even beyond the tests.
+    /// Returns whether random faults last for their whole `nemesis_duration`, even beyond the
+    /// tests.
     pub(crate) fn waits_out_faults(&self) -> bool {
         self.options.nemesis_duration.is_some() && self.layout.is_driven_by_tests()
     }
@@ -50,9 +54,15 @@ impl Plan {
     pub(super) fn packet_faults_after_fork(&self) -> Vec<PlannedFault> {
         let mut faults = Vec::new();
         for fault in &self.faults {
-            if let Trigger::Packet { number, .. } = fault.trigger {
+            if let Trigger::Packet {
+                number,
+                reaction_ns,
+                ..
+            } = fault.trigger
+            {
                 let trigger = Trigger::Packet {
                     number,
+                    reaction_ns,
                     needs_fork: true,
                 };
                 faults.push(PlannedFault {

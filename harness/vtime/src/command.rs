@@ -124,8 +124,8 @@ pub enum EventKind {
     Stderr(Bytes),
     /// The node changed or synced files, with one line each. Requires [`Settings::disks`].
     FileOperations(String),
-    /// The node has made a call such as `rename log.*`, which completes at this time. Its thread has
-    /// yet to continue. Requires [`Settings::watches_events`].
+    /// The node has made a call such as `rename log.*`, which completes at this time. Its thread
+    /// has yet to continue. Requires [`Settings::watches_events`].
     FileEvent(String, TimeNs),
     /// A test of unittest or pytest has started or ended. The untrusted text has four lines: the
     /// status, the name, the location of a failure, and its message.

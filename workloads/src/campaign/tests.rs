@@ -6,7 +6,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::random::Seed;
-use crate::resolve_built_in;
+use crate::{RunOptions, resolve_built_in};
 
 const PROGRAMS: &str = "[[program]]\nname = 'a'\nbin = './a'\n[[program]]\nname = 'b'\nbin = './b'";
 const RUN: &str =
@@ -162,5 +162,61 @@ fn search_lengthens_the_runs_of_built_in_servers() {
             .expect("a cell");
         let options = cell.draw_options(Seed(1));
         assert_eq!(options.time_limit, expected_s, "{head} {more}");
+    }
+}
+
+/// Returns the options of the first runs of a scenario with three events and a timeout of 20 s.
+fn searched_options(keys: &str) -> Vec<RunOptions> {
+    let text = format!(
+        "campaign = {{ name = 'n', minutes = 1 }}
+        [[run]]
+        workload = 'redis-sentinel'
+        nemesis = ['kill', 'loss', 'pause']
+        {keys}"
+    );
+    let mut campaign = Campaign::parse(&text, Seed(1), &resolve_built_in).expect("a campaign");
+    campaign.cells[0].profile = Some(Profile {
+        event_counts: [("a".into(), 1), ("b".into(), 10), ("c".into(), 1000)].into(),
+        timeouts_s: vec![20],
+        time_slices_per_s: 10.0,
+    });
+    (0..90)
+        .map(|number| campaign.plan_run(0, number).options)
+        .collect()
+}
+
+#[test]
+fn tries_every_pair_before_repeating_one() {
+    let pairs: BTreeSet<_> = searched_options("")
+        .into_iter()
+        .filter_map(|options| Some((options.nemesis_after?, options.nemesis)))
+        .take(6)
+        .collect();
+
+    assert_eq!(pairs.len(), 6);
+}
+
+#[test]
+fn runs_grow_with_their_outages() {
+    let mut durations_s = Vec::new();
+    for options in searched_options("") {
+        let duration_s = options.nemesis_duration.expect("it is drawn");
+        assert!(options.time_limit > 1.5 * duration_s, "{options:?}");
+        assert!(options.recovery > duration_s, "{options:?}");
+        durations_s.push(duration_s);
+    }
+
+    let near_timeout = durations_s
+        .iter()
+        .filter(|seconds| (20.0..=40.0).contains(*seconds));
+    assert!(near_timeout.count() >= 10, "{durations_s:?}");
+    assert!(durations_s.iter().any(|&seconds| seconds > 60.0));
+}
+
+#[test]
+fn search_keeps_the_options_of_the_user() {
+    for options in searched_options("time_limit = 7\nnemesis_after = 'x'") {
+        assert_eq!(options.time_limit, 7.0);
+        assert_eq!(options.nemesis_after.as_deref(), Some("x"));
     }
 }

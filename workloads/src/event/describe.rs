@@ -132,10 +132,9 @@ impl ProblemEvent {
                 seconds(*timeout_ms),
                 describe_other_ports(node, other_ports)
             ),
-            Symptom::TaskTimeout { timeout_ms } => format!(
-                "{node} did not exit within {}. See nodes/{node}.stderr.log.",
-                seconds(*timeout_ms)
-            ),
+            Symptom::TaskTimeout { timeout_ms } => {
+                format!("{node} did not exit within {}.", seconds(*timeout_ms))
+            }
             Symptom::AdapterTimeout {
                 timeout_ms,
                 server,

@@ -153,6 +153,11 @@ impl Executor {
             .block_on(work(&mut self.interrupts.cancellation))
     }
 
+    /// Sets the real time at which the runs in this process stop as at their wall-clock limit.
+    pub(crate) fn stop_runs_at(&mut self, time: Option<std::time::Instant>) {
+        self.interrupts.cancellation.cutoff = time.map(Into::into);
+    }
+
     /// Runs the tasks of `batch` in workers that write under `dir`, until there are no more or a
     /// signal has stopped all workers.
     pub(crate) fn run_batch<B: Batch>(

@@ -1,5 +1,6 @@
 //! Runs shrink candidates and keeps the smallest one that fails.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
@@ -8,6 +9,7 @@ use results::outcome::CommandOutcome;
 use results::run_dir::remove_tree;
 use results::{Exit, RunDir, VerdictDocument};
 use sandbox::lookup;
+use workloads::Event;
 
 use super::replay::move_run;
 use super::{Rerun, SearchLimits};
@@ -55,7 +57,9 @@ pub(crate) fn shrink(
         Some(out) => out,
         None => claim_sibling(recorded.directory.path(), "-shrunk")?,
     };
+    let started_at = now();
     let mut runner = CandidateRunner {
+        deadline: started_at.checked_add(limits.timeout),
         executor,
         program,
         dirs: OutputDirs::new(out)?,
@@ -65,11 +69,24 @@ pub(crate) fn shrink(
     let outcome = runner.try_candidate(&recorded.plan, "original run", usize::MAX)?;
     let TrialOutcome::Reproduced(trace) = outcome else {
         runner.executor.check_signal()?;
+        if runner.is_out_of_time() {
+            let text = format!(
+                "cannot shrink within {} s, because one run takes longer. Raise --timeout.",
+                limits.timeout.as_secs()
+            );
+            return Err(FatalError::new(Exit::Unknown, text));
+        }
         return Err(not_reproduced_error(recorded, &runner.target));
     };
 
+    // Leave time for the run that verifies the result.
+    runner.deadline = runner
+        .deadline
+        .map(|deadline| deadline - started_at.elapsed());
+
     let mut shrinker = Shrinker::new(recorded.plan.clone(), trace).for_failure(&runner.target);
-    let is_complete = runner.search(&mut shrinker, limits)?;
+    let is_complete = runner.search(&mut shrinker, limits.max_runs)?;
+    runner.deadline = None;
     let verdict = runner.dirs.finalize(&shrinker)?;
     if let Err(error) = runner.executor.check_signal() {
         let hint = format!("The smallest run so far is in {}", verdict.run_dir);
@@ -95,6 +112,11 @@ pub(crate) fn shrink(
         is_complete,
         is_reproducible: matches!(comparison, Comparison::Identical { .. }),
     })
+}
+
+#[expect(clippy::disallowed_methods, reason = "--timeout is real time")]
+fn now() -> Instant {
+    Instant::now()
 }
 
 /// Returns the failure that a shrunk run must reproduce.
@@ -144,6 +166,8 @@ struct CandidateRunner<'a> {
     program: &'a Program,
     dirs: OutputDirs,
     target: FailureSignature,
+    /// The real time at which a run in progress is stopped.
+    deadline: Option<Instant>,
 }
 
 impl CandidateRunner<'_> {
@@ -154,14 +178,21 @@ impl CandidateRunner<'_> {
         on_event: EventCallback<'_>,
         probes: &mut Probes,
     ) -> Result<VerdictDocument, FatalError> {
-        Rerun::new(plan.clone(), self.program).record(
+        self.executor.stop_runs_at(self.deadline);
+        let result = Rerun::new(plan.clone(), self.program).record(
             &RunLocation::Exact(self.dirs.candidate.clone()),
             ClockMode::Auto,
             label,
             on_event,
             self.executor,
             probes,
-        )
+        );
+        self.executor.stop_runs_at(None);
+        result
+    }
+
+    fn is_out_of_time(&self) -> bool {
+        self.deadline.is_some_and(|deadline| now() >= deadline)
     }
 
     /// Runs a candidate. If it reproduces the failure and is not too large, it becomes the best.
@@ -173,13 +204,15 @@ impl CandidateRunner<'_> {
     ) -> Result<TrialOutcome, FatalError> {
         let mut issued = OperationCollector::new(plan);
         let mut probes = Probes::default();
-        let verdict = self.run(
-            plan,
-            label,
-            &mut |event| issued.on_event(event),
-            &mut probes,
-        )?;
-        if verdict.interrupted || !self.target.matches(&verdict.checks) {
+        let mut idle_faults = BTreeSet::from_iter(0..plan.faults.len());
+        let mut on_event = |event: &Event| {
+            issued.on_event(event);
+            if let Event::Fault(fault) = event {
+                idle_faults.remove(&fault.id);
+            }
+        };
+        let verdict = self.run(plan, label, &mut on_event, &mut probes)?;
+        if verdict.interrupted || self.is_out_of_time() || !self.target.matches(&verdict.checks) {
             return Ok(TrialOutcome::NotReproduced);
         }
 
@@ -195,21 +228,16 @@ impl CandidateRunner<'_> {
         Ok(TrialOutcome::Reproduced(RunTrace {
             operations,
             switches,
+            idle_faults,
         }))
     }
 
     /// Runs the candidates that the shrinker proposes. Returns `false` if a limit or a signal
     /// stopped the search early.
-    #[expect(clippy::disallowed_methods, reason = "--timeout is real time")]
-    fn search(
-        &mut self,
-        shrinker: &mut Shrinker,
-        limits: SearchLimits,
-    ) -> Result<bool, FatalError> {
-        let started_at = Instant::now();
+    fn search(&mut self, shrinker: &mut Shrinker, max_runs: u32) -> Result<bool, FatalError> {
         let mut fatal_error = None;
         let is_complete = shrinker.shrink(|candidate, state| {
-            if state.run_count() >= limits.max_runs || started_at.elapsed() >= limits.timeout {
+            if state.run_count() >= max_runs || self.is_out_of_time() {
                 return None;
             }
 
@@ -220,6 +248,7 @@ impl CandidateRunner<'_> {
             );
             match self.try_candidate(candidate, &label, state.max_operations()) {
                 Ok(_) if self.executor.signal_exit().is_some() => None,
+                Ok(TrialOutcome::NotReproduced) if self.is_out_of_time() => None,
                 Ok(outcome) => Some(outcome),
                 Err(error) => {
                     fatal_error = Some(error);

@@ -23,7 +23,8 @@ const WALL_LIMIT_S: u64 = 7 * 24 * 3600;
 pub(crate) struct DebugArgs {
     /// The run to debug [default: runs/latest]
     ///
-    /// By default, the replay stops at the failed assertion, or at the request of the first anomaly.
+    /// By default, the replay stops at the failed assertion, or at the request of the first
+    /// anomaly.
     run: Option<PathBuf>,
 
     /// Stop when the request of op N arrives.

@@ -34,7 +34,7 @@ pub(crate) struct ShrinkArgs {
     #[arg(long, value_name = "N", default_value_t = 500)]
     pub(crate) max_runs: u32,
 
-    /// Maximum search time in seconds.
+    /// Maximum time in seconds. A run that is then in progress is stopped.
     #[arg(long, value_name = "S", default_value_t = 300)]
     pub(crate) timeout: u64,
 

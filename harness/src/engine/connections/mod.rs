@@ -244,8 +244,15 @@ impl Connections {
             }
         }
 
+        let has_power = !router
+            .unpowered_hosts
+            .values()
+            .any(|hosts| hosts.contains(&host));
         for end in ends {
             command(cx, SocketCommand::Reset(end));
+            if has_power {
+                self.streams.retransmit_close(end.connection);
+            }
             self.streams.crash(&mut step(cx, router), end);
             self.apply_effects(cx, router);
         }

@@ -102,6 +102,7 @@ impl Countdown<'_> {
 struct AwaitedPacket {
     number: u64,
     fault: FaultId,
+    reaction_ns: u32,
     /// Whether the fault is left out if the packet precedes the plan's fork.
     needs_fork: bool,
 }
@@ -225,10 +226,15 @@ impl<'a> Nemesis<'a> {
                 Trigger::Boot => schedule_end(cx, id),
                 Trigger::Sync { timeout_ns, .. } => self.await_sync(cx, id, timeout_ns),
                 Trigger::Message(_) => cx.schedule_in(fault.begin_ns, Timer::TriggerArmed(id)),
-                Trigger::Packet { number, needs_fork } => {
+                Trigger::Packet {
+                    number,
+                    reaction_ns,
+                    needs_fork,
+                } => {
                     self.awaited_packets.insert(AwaitedPacket {
                         number,
                         fault: id,
+                        reaction_ns,
                         needs_fork,
                     });
                 }
@@ -286,7 +292,7 @@ impl<'a> Nemesis<'a> {
         {
             self.awaited_packets.pop_first();
             if !packet.needs_fork || cx.fork_seed.is_some() {
-                schedule_start(cx, packet.fault, 0);
+                schedule_start(cx, packet.fault, packet.reaction_ns.into());
             }
         }
     }

@@ -39,6 +39,8 @@ pub struct RunTrace {
     pub operations: Vec<OperationId>,
     /// The thread switches of exploration, as (ID, length in nanoseconds).
     pub switches: Vec<(u64, u64)>,
+    /// The indices of the planned faults that never started.
+    pub idle_faults: BTreeSet<usize>,
 }
 
 /// The outcome of running a candidate plan.

@@ -132,7 +132,7 @@ mod tests {
     fn trace(operations: Vec<OperationId>) -> RunTrace {
         RunTrace {
             operations,
-            switches: Vec::new(),
+            ..RunTrace::default()
         }
     }
 

@@ -7,7 +7,7 @@ use workloads::resolve_scenario;
 
 use super::RunTrace;
 use super::size::PlanSize;
-use crate::plan::Plan;
+use crate::plan::{Plan, PlannedFault};
 
 /// One part of a plan that can be reduced. Steps are tried in the order of declaration.
 ///
@@ -71,13 +71,13 @@ impl ShrinkStep {
     /// Minimizes this step's part of the plan, testing each candidate with `fails`.
     pub(super) fn reduce(self, plan: &Plan, trace: &RunTrace, fails: TryEdit<'_>) {
         match self {
-            Self::Faults => shrink_list(&plan.faults, |faults| {
-                fails(&|plan| plan.with_faults(faults.to_vec()))
-            }),
+            Self::Faults => shrink_faults(plan, trace, fails),
             Self::Nodes if !can_remove_nodes(plan) => {}
             Self::Nodes => shrink_number(1, plan.layout.ids.len() as u64, u64::MAX, |count| {
                 fails(&|plan| plan.with_node_count(count as usize))
             }),
+            // Tests take as long as they need.
+            Self::TimeLimit if plan.layout.is_driven_by_tests() => {}
             Self::TimeLimit => {
                 let limit_ms = (plan.options.time_limit * 1000.0).ceil() as u64;
                 shrink_number(MIN_TIME_LIMIT_MS, limit_ms, TIME_LIMIT_PARTS, |limit_ms| {
@@ -109,6 +109,20 @@ impl ShrinkStep {
             }
         }
     }
+}
+
+/// Removes the faults that never started in one attempt, and then as many others as possible.
+fn shrink_faults(plan: &Plan, trace: &RunTrace, fails: TryEdit<'_>) {
+    let mut fails_with = |faults: &[PlannedFault]| fails(&|plan| plan.with_faults(faults.to_vec()));
+
+    let mut started = Vec::new();
+    for (index, fault) in plan.faults.iter().enumerate() {
+        if !trace.idle_faults.contains(&index) {
+            started.push(fault.clone());
+        }
+    }
+    let are_enough = fails_with(&started);
+    shrink_list(if are_enough { &started } else { &plan.faults }, fails_with);
 }
 
 /// Returns whether the number of nodes in `plan` may be reduced.

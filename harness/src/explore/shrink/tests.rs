@@ -261,6 +261,6 @@ fn no_retry_bug_shrinks_to_one_fault_and_one_operation() {
 fn trace(operations: Vec<OperationId>) -> RunTrace {
     RunTrace {
         operations,
-        switches: Vec::new(),
+        ..RunTrace::default()
     }
 }

@@ -60,13 +60,14 @@ impl World {
         }
     }
 
-    /// Lets Python programs use pdb, which changes nothing until they stop. It reads lines from this
-    /// process's stdin. Its output goes to `print`, which must escape it.
+    /// Lets Python programs use pdb, which changes nothing until they stop. It reads lines from
+    /// this process's stdin. Its output goes to `print`, which must escape it.
     pub fn enable_pdb(&mut self, print: fn(&str) -> io::Result<()>) {
         self.debugger.enable_pdb(print);
     }
 
-    /// Makes the Python programs of `node` open pdb at each failed test and each uncaught exception.
+    /// Makes the Python programs of `node` open pdb at each failed test and each uncaught
+    /// exception.
     pub fn stop_at_failures(&mut self, node: usize) {
         self.debugger.stop_at_failures(node);
     }

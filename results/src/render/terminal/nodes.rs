@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 
 use checker::formatting::format_seconds;
+use workloads::checks::test_statuses;
+use workloads::event::TestStatus;
 
 use super::style::{Style, Tone};
 use super::text::{format_paragraph, indent_lines, wrap};
@@ -23,6 +25,16 @@ const MAX_ROWS_PER_LINE: usize = 2;
 /// the lines written at the time of the anomaly. If the anomaly refers to no operation or message,
 /// and so has no time, uses the last lines of a node that it names.
 pub(super) fn render_relevant_stderr(run: &VerdictDocument, style: Style) -> String {
+    // The end of a runner's output may be about another test.
+    let has_failed_test = VerdictDocument::primary_failure(&run.checks).is_some_and(|check| {
+        test_statuses(check)
+            .into_values()
+            .any(|status| status == TestStatus::Failed)
+    });
+    if has_failed_test {
+        return String::new();
+    }
+
     let has_time = run
         .primary_anomaly()
         .is_some_and(|anomaly| !anomaly.ops.is_empty() || !anomaly.messages.is_empty());

@@ -139,7 +139,7 @@ pub(super) fn describe_faults(timeline: &FaultTimeline, count: usize) -> Option<
         0 => None,
         1..=MAX_LISTED_FAULTS => Some(format!("Earlier faults: {list}.")),
         count => Some(format!(
-            "The last of {count} earlier faults: {list}. `splitbrain shrink` finds those that matter."
+            "The last of {count} earlier faults: {list}. `shrink` finds those that matter."
         )),
     }
 }

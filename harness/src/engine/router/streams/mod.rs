@@ -106,7 +106,7 @@ struct Connection {
     is_alive: [bool; 2],
     keepalives: [keepalive::Keepalive; 2],
     /// Whether a segment has reached an end that no longer exists. Its sender repeats it, and gets
-    /// a reset each time.
+    /// a reset each time. The FIN of a killed process is repeated too.
     has_unacknowledged: bool,
     is_accepted: bool,
     /// Whether the client's `connect` has succeeded.
@@ -223,6 +223,14 @@ impl Streams {
         if let Some(connection) = self.alive(end) {
             connection.pipe(end).clear();
             self.reset(step, end);
+        }
+    }
+
+    /// Makes the end of a connection outlast packet loss. The kernel of a killed process
+    /// retransmits its FIN.
+    pub(in crate::engine) fn retransmit_close(&mut self, id: ConnectionId) {
+        if let Some(connection) = self.connections.get_mut(&id) {
+            connection.has_unacknowledged = true;
         }
     }
 

@@ -31,7 +31,7 @@ struct Format {
     is_cause_last: bool,
 }
 
-const FORMATS: [Format; 8] = [
+const FORMATS: [Format; 7] = [
     // go test. Logs look like errors, but the last line is most likely one.
     Format {
         markers: &["=== RUN", "--- FAIL"],
@@ -43,7 +43,7 @@ const FORMATS: [Format; 8] = [
     // cargo test
     Format {
         markers: &["test result: ", "running "],
-        header: r"^(?:test|----) (?<name>[^ \n]+) (?:\.\.\. (?<status>ok|FAILED|ignored|$)|stdout ----)",
+        header: r"^(?:test|----) (?<name>[^ \n]+) (?:\.\.\. (?<status>[A-Za-z]*)|stdout ----)",
         location: r"panicked at (?<at>[^:\n]+:\d+)",
         error: r"panicked at .*\n(?<error>.+)",
         is_cause_last: false,
@@ -79,14 +79,6 @@ const FORMATS: [Format; 8] = [
         location: r#"File "(?<at>.*", line \d+)"#,
         error: r"^  .*\n(?<error>[A-Za-z].*)",
         is_cause_last: true,
-    },
-    // Maven
-    Format {
-        markers: &["Tests run: "],
-        header: r"^\[ERROR\] (?<name>[^ \n]+) [ -]*Time elapsed.*<<<",
-        location: r"\((?<at>[^ (\n]*(?:Test|Tests|IT)\.(?:java|kt):\d+)\)",
-        error: r"<<<.*\n(?<error>.+)",
-        is_cause_last: false,
     },
     // Jest, and the `spec` reporter of Node.js
     Format {
@@ -251,4 +243,42 @@ fn combine(sections: Vec<TestResult>) -> Vec<TestResult> {
 fn to_text(text: &str) -> Option<String> {
     let text = text.trim();
     (!text.is_empty()).then(|| truncate(text, MAX_TEXT_CHARS))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The files were written by the real runners.
+    #[test]
+    fn reads_the_tests_of_each_runner() {
+        let outputs = [
+            ("cargo", include_str!("outputs/cargo.txt")),
+            ("go", include_str!("outputs/go.txt")),
+            ("go-json", include_str!("outputs/go-json.txt")),
+            ("jest", include_str!("outputs/jest.txt")),
+            ("node-spec", include_str!("outputs/node-spec.txt")),
+            ("pytest", include_str!("outputs/pytest.txt")),
+            ("tap", include_str!("outputs/tap.txt")),
+            ("unittest", include_str!("outputs/unittest.txt")),
+            ("pytest --tb=no", "FAILED t.py::test_a - assert 2 == 1"),
+            ("a script", "got 2"),
+        ];
+
+        let mut text = String::new();
+        for (runner, output) in outputs {
+            text += &format!("{runner}\n");
+            for test in parse_tests(&Vec::from_iter(output.lines().map(str::to_owned)), &[]) {
+                text += &format!("  {test}\n");
+            }
+        }
+        insta::assert_snapshot!(text);
+    }
+
+    #[test]
+    fn ignores_malformed_records() {
+        for record in ["", "failed", "failed\n", "rerun\ntest_a\n\n"] {
+            assert_eq!(parse_test_record(record), None, "{record:?}");
+        }
+    }
 }

@@ -1,0 +1,20 @@
+//! Tests the search for bugs in applications, and the reports of their tests.
+//!
+//! - `search`: long outages, paused tests, and faults that follow an event.
+//! - `maintenance`: restarts, upgrades and wipes.
+//! - `failures`: the individual test in reports, `shrink` and `debug`.
+//! - `bytecode`: the cache of compiled Python files.
+
+mod bytecode;
+mod failures;
+mod maintenance;
+mod search;
+
+use support::test_env::TestEnv;
+
+/// Returns an environment with a copy of one of `fixtures/applications`.
+fn set_up(application: &str) -> Option<TestEnv> {
+    let env = TestEnv::with_exact_replay()?;
+    env.assert_succeeds(&format!("cp -r $FIXTURES/applications/{application}/. ."));
+    Some(env)
+}
