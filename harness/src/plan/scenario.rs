@@ -84,6 +84,8 @@ impl Plan {
 
         let limit_s = self.options.time_limit;
         let has_workload = self.layout.transport.is_some();
+        let must_return =
+            matches!(scheduled.effect, FaultRequest::Nemesis(kind, _) if kind.is_maintenance());
         let has_final_task = self
             .layout
             .processes
@@ -95,7 +97,9 @@ impl Plan {
             FaultEnd::Seconds(for_s) if has_workload => {
                 (Until::Recovery, limit_s.min(begin_s + for_s))
             }
-            FaultEnd::Seconds(for_s) if has_final_task => (Until::Recovery, begin_s + for_s),
+            FaultEnd::Seconds(for_s) if has_final_task || must_return => {
+                (Until::Recovery, begin_s + for_s)
+            }
             FaultEnd::Seconds(for_s) => (Until::Elapsed, begin_s + for_s),
             FaultEnd::Open if has_workload && scheduled.start != FaultStart::Boot => {
                 (Until::Recovery, limit_s)

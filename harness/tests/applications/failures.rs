@@ -9,7 +9,7 @@ fn each_test_of_unittest_is_a_case() {
     let Some(env) = set_up("unittest-failure") else {
         return;
     };
-    let report = "test_sum failed in test_total.py:7: AssertionError: 41 != 42
+    let report = "FAIL: ...test_sum failed in test_total.py:7: AssertionError: 41 != 42
         test_total.py:7: `self.assertEqual(total, 42)`";
 
     env.assert_prints(&format!("{TEST} --time real"), 1, report);
@@ -25,7 +25,7 @@ fn each_test_of_unittest_is_a_case() {
     env.assert_prints(
         r"printf 'p total + 100\ncontinue\n' | splitbrain debug",
         0,
-        "test_total.py(7)test_sum()\n141\ntest_total.py(9)test_tax()",
+        "> .../test_total.py(7)test_sum()\n141\n> .../test_total.py(9)test_tax()",
     );
 }
 
@@ -44,12 +44,12 @@ fn each_test_of_pytest_is_a_case() {
     env.assert_prints(
         &format!("{TEST} --junit j.xml"),
         1,
-        "test_sum failed in test_pay.py:7: AssertionError: assert 41 == 42",
+        "FAIL: ...test_sum failed in test_pay.py:7: AssertionError: assert 41 == 42",
     );
     env.assert_prints(
         "cat j.xml",
         0,
-        "test_known ... <skipped\ntest_library failed in test_pay.py:9: JSONDecodeError\ntest_ok",
+        "<testcase...test_known... <skipped...test_library failed in test_pay.py:9: JSONDecodeError...test_ok",
     );
     env.assert_prints("echo 'p total + 100' | splitbrain debug", 0, "(Pdb) 141");
 }
@@ -119,7 +119,7 @@ fn debugger_shows_the_objects_of_the_recorded_run() {
     env.assert_prints(
         r"printf 'p order\nnext\n' | splitbrain debug --at 0.5 --node t",
         0,
-        &format!("t.py(6)\n{order}t.py(7)"),
+        &format!("> .../t.py(6)\n{order}> .../t.py(7)"),
     );
 }
 
@@ -141,11 +141,11 @@ fn debugger_stops_in_the_chosen_node_and_in_new_threads() {
     env.assert_prints(
         "echo 'p order' | splitbrain debug",
         0,
-        "t.py(2)work()\n(Pdb) 42",
+        "> .../t.py(2)work()\n(Pdb) 42",
     );
     env.assert_prints(
         "echo 'p s.getsockname()' | splitbrain debug --node server",
         0,
-        "server.py(4)\n7000)",
+        "> .../server.py(4)\n7000)",
     );
 }

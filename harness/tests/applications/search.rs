@@ -43,7 +43,7 @@ fn campaign_aims_at_a_rename() {
     env.assert_prints(
         "cat c/campaign.json",
         0,
-        "\"known_pairs\": 3\nkill at server: rename backup.*",
+        "\"known_pairs\": 3\n\"kill at server: rename backup.*",
     );
 }
 

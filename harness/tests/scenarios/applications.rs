@@ -162,7 +162,7 @@ fn campaigns_find_the_bugs_of_the_shop() {
         env.assert_prints(
             &format!("patch < bugs/{bug}.patch && splitbrain campaign campaign.toml --fail-fast"),
             1,
-            &format!("test_{test} failed in test_books.py"),
+            &format!("test_books.py::test_{test} failed in test_books.py"),
         );
         env.assert_succeeds(&format!("patch -R < bugs/{bug}.patch"));
     }

@@ -48,14 +48,15 @@ impl<'a> Search<'a> {
         let random = &mut self.seed.nth(number.into()).stream("search");
         let turn = (number / KINDS_OF_RUN) as usize;
         match number % KINDS_OF_RUN {
-            1 if let Some((fault, target)) = self.outages().into_iter().cycle().nth(turn) => {
+            1 if let Some(fault) = self.outages().into_iter().cycle().nth(turn) => {
                 drawn.nemesis = vec![fault];
-                drawn.nemesis_target = vec![target];
+                drawn.nemesis_target = self.draw_outage_targets(fault, random);
                 self.with_long_outages(drawn, random)
             }
             2 if let Some((event, fault)) = self.pairs().into_iter().cycle().nth(turn) => {
                 drawn.nemesis = vec![fault];
                 drawn.nemesis_after = Some(event.to_owned());
+                drawn.explore = None;
                 drawn.nemesis_target = vec![self.draw_scope(fault, random)];
                 drawn
             }
@@ -97,36 +98,34 @@ impl<'a> Search<'a> {
         weighted_shuffle(pairs, &mut self.seed.stream("search/pairs"))
     }
 
-    /// Returns each fault that causes an outage, with each of its targets.
-    fn outages(&self) -> Vec<(Fault, NemesisTarget)> {
-        use NemesisTarget::{All, Client, Leader, Node};
-
+    /// Returns the faults that cause an outage. Pauses and partitions come twice, and tend to come
+    /// first, because their victims survive and may use a role or a lease that they have lost.
+    fn outages(&self) -> Vec<Fault> {
         if self.cell.is_fixed("nemesis_duration") {
             return Vec::new();
         }
 
         let mut outages = Vec::new();
-        for &fault in self
-            .cell
-            .options
-            .nemesis
-            .iter()
-            .filter(|fault| is_outage(**fault))
-        {
-            // A process that survives may go on to use a role or a lease that it has lost.
-            let survives = fault.definition().process_state != ProcessState::Down;
-            for target in [Node, Leader, Client, All] {
-                let weight = match target {
-                    Leader | Client if survives => 8.0,
-                    Node => 2.0,
-                    _ => 1.0,
-                };
-                if self.has_target(target) && target.applies_to(fault) {
-                    outages.push(((fault, target), weight));
-                }
+        for &fault in &self.cell.options.nemesis {
+            if matches!(fault, Fault::Pause | Fault::Partition) {
+                outages.extend([(fault, 16.0), (fault, 2.0)]);
+            } else if is_outage(fault) {
+                outages.push((fault, 1.0));
             }
         }
         weighted_shuffle(outages, &mut self.seed.stream("search/outages"))
+    }
+
+    /// Draws the targets of long outages. Leaders and clients hold the leases.
+    fn draw_outage_targets(&self, fault: Fault, random: &mut RandomStream) -> Vec<NemesisTarget> {
+        let mut targets = vec![NemesisTarget::Leader, NemesisTarget::Client];
+        targets.retain(|&target| self.has_target(target) && target.applies_to(fault));
+
+        let hits_others = random.random_ratio(1, 2);
+        if hits_others || targets.is_empty() {
+            targets.push(self.draw_scope(fault, random));
+        }
+        targets
     }
 
     fn has_target(&self, target: NemesisTarget) -> bool {
@@ -141,7 +140,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Draws whether a fault hits only the node of its event, a majority or all nodes.
+    /// Draws whether a fault hits single nodes, a majority or all nodes.
     fn draw_scope(&self, fault: Fault, random: &mut RandomStream) -> NemesisTarget {
         use NemesisTarget::{All, Majority, Node};
 
@@ -159,15 +158,16 @@ impl<'a> Search<'a> {
         let base_s = drawn.time_limit;
         let is_driven_by_tests =
             self.scenario.transport.is_none() && self.scenario.has_phase(TaskPhase::Test);
-        let extension_s = if is_driven_by_tests {
-            0.0
+        // Tests end by themselves, and short ones reach only the first part of the schedule.
+        let (extension_s, max_interval_s) = if is_driven_by_tests {
+            (0.0, base_s / 10.0)
         } else {
-            1.5 * duration_s
+            (1.5 * duration_s, base_s / 4.0)
         };
 
         RunOptions {
             nemesis_duration: Some(duration_s),
-            nemesis_interval: log_uniform(random, base_s / 16.0, base_s / 4.0),
+            nemesis_interval: log_uniform(random, max_interval_s / 4.0, max_interval_s),
             time_limit: (base_s + extension_s.ceil()).min(MAX_DURATION_S),
             // With exponential backoff, the next attempt can be as far away as the first one.
             recovery: (drawn.recovery + (2.0 * duration_s).ceil()).min(MAX_DURATION_S),

@@ -49,7 +49,7 @@ impl NodeFault {
         }
     }
 
-    /// Returns the kind of the fault.
+    /// Returns the basic kind of fault that has this effect.
     #[must_use]
     pub fn kind(&self) -> Fault {
         match self {

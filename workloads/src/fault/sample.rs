@@ -269,7 +269,8 @@ mod tests {
                 "{kind}"
             );
             if let Some(fault) = action.node_fault() {
-                assert_eq!(fault.kind(), kind);
+                assert_eq!(fault.process_state(), kind.definition().process_state);
+                assert_eq!(fault.kind().definition().disk, kind.definition().disk);
             }
 
             let is_scaled = sample(kind, 1, 2.0) != action;

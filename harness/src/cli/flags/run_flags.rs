@@ -299,7 +299,7 @@ mod tests {
         ("max_txn_length", "2", "10"),
         ("max_writes_per_key", "3", "100"),
         ("nemesis", "['kill', 'partition']", "['loss']"),
-        ("nemesis_after", "rename", "sync"),
+        ("nemesis_after", "'rename'", "'a: sync *.wal'"),
         ("nemesis_delay", "200", "1.5"),
         ("nemesis_duration", "0.01", "10"),
         ("nemesis_interval", "2", "0.5"),

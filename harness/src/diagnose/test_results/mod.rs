@@ -151,12 +151,17 @@ impl Format {
         let headers: Vec<Captures<'_>> = compile(self.header).captures_iter(output).collect();
         let start_of = |header: &Captures<'_>| header.get(0).map_or(0, |line| line.start());
 
+        let suites: BTreeSet<&str> = output
+            .lines()
+            .filter_map(|line| line.trim_start().strip_prefix("▶ "))
+            .collect();
         let mut results = Vec::new();
         for (index, header) in headers.iter().enumerate() {
             let end = headers.get(index + 1).map_or(output.len(), start_of);
             let section = &output[start_of(header)..end];
             // Node.js reports a suite like a test, and Jest does so for its log.
-            if section.contains("type: 'suite'") || header[0].ends_with("● Console") {
+            let is_suite = section.contains("type: 'suite'") || suites.contains(&header["name"]);
+            if is_suite || header[0].ends_with("● Console") {
                 continue;
             }
 

@@ -11,7 +11,7 @@ pub(crate) fn event_name(verb: &str, path: &Path) -> String {
         .chars()
         .take(MAX_PATH_CHARS)
         .collect();
-    let is_separator = |character: char| !character.is_ascii_alphanumeric();
+    let is_separator = |character: char| !character.is_ascii_alphanumeric() && character != '_';
 
     let mut name = format!("{verb} ");
     for part in path.split_inclusive(is_separator) {
