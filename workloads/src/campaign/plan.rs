@@ -200,7 +200,7 @@ impl Campaign {
     /// Returns the number of pairs of an event and a fault that the runs of a cell can try.
     #[must_use]
     pub fn pair_count(&self, cell: usize) -> usize {
-        Search::new(&self.cells[cell], self.seed).map_or(0, |search| search.pairs().len())
+        Search::new(&self.cells[cell], self.seed).map_or(0, |search| search.pair_count())
     }
 
     /// Returns whether any run of `cell` draws `fault`.

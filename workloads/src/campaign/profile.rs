@@ -10,7 +10,7 @@ use crate::fault::Fault;
 use crate::options::RunOptions;
 
 /// The work that the longest outage may cause. This takes a few seconds of CPU time.
-const OUTAGE_TIME_SLICES: f64 = 60_000.0;
+const OUTAGE_TIME_SLICES: f64 = 30_000.0;
 
 /// The range of the longest outage. Even a busy program gets one that outlasts common leases.
 const MAX_OUTAGE_S: (f64, f64) = (30.0, 240.0);

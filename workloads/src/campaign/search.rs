@@ -23,6 +23,32 @@ const KINDS_OF_RUN: u32 = 3;
 /// Shorter outages are left to the other kinds of run.
 const MIN_OUTAGE_S: f64 = 4.0;
 
+/// A fault just after an event.
+#[derive(Clone, Copy)]
+struct Aim<'a> {
+    event: &'a str,
+    fault: Fault,
+    target: NemesisTarget,
+}
+
+impl Aim<'_> {
+    /// Returns the priority, given how often the event has occurred. The best aim is a crash between
+    /// the steps of a rare change, such as a snapshot and the truncation of its log.
+    fn weight(&self, event_count: u64) -> f64 {
+        let is_step = [": rename ", ": truncate "]
+            .iter()
+            .any(|verb| self.event.contains(verb));
+        let factor = if !is_crash(self.fault) {
+            1.0
+        } else if is_step {
+            24.0
+        } else {
+            4.0
+        };
+        factor / f64::from(event_count.max(16).ilog2())
+    }
+}
+
 /// The choices of one cell of a campaign.
 pub(super) struct Search<'a> {
     cell: &'a MatrixCell,
@@ -53,13 +79,18 @@ impl<'a> Search<'a> {
                 drawn.nemesis_target = self.draw_outage_targets(fault, random);
                 self.with_long_outages(drawn, random)
             }
-            2 if let Some((event, fault)) = self.pairs().into_iter().cycle().nth(turn) => {
-                drawn.nemesis = vec![fault];
-                drawn.nemesis_after = Some(event.to_owned());
-                drawn.explore = None;
-                drawn.nemesis_target = vec![self.draw_scope(fault, random)];
-                drawn
-            }
+            2 if let Some(aim) = self.aims().into_iter().cycle().nth(turn) => RunOptions {
+                nemesis: vec![aim.fault],
+                nemesis_after: Some(aim.event.to_owned()),
+                nemesis_target: vec![aim.target],
+                nemesis_interval: log_uniform(
+                    random,
+                    drawn.time_limit / 40.0,
+                    drawn.time_limit / 8.0,
+                ),
+                explore: None,
+                ..drawn
+            },
             _ => {
                 for target in [NemesisTarget::Leader, NemesisTarget::Client] {
                     let is_drawn = random.random_ratio(1, 2);
@@ -72,30 +103,43 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Returns all pairs of an event and a fault. Rare events and crashes tend to come first.
-    pub(super) fn pairs(&self) -> Vec<(&str, Fault)> {
+    /// Returns the number of pairs of an event and a fault.
+    pub(super) fn pair_count(&self) -> usize {
+        self.aims()
+            .iter()
+            .filter(|aim| aim.target == NemesisTarget::Node)
+            .count()
+    }
+
+    /// Returns each pair of an event and a fault. Crashes also hit a majority and all nodes.
+    fn aims(&self) -> Vec<Aim<'a>> {
+        use NemesisTarget::{All, Majority, Node};
+
         if self.cell.is_fixed("nemesis_after") || self.cell.is_fixed("nemesis") {
             return Vec::new();
         }
 
-        let mut pairs = Vec::new();
+        let mut aims = Vec::new();
         for (event, &count) in &self.profile.event_counts {
-            for &fault in self
-                .cell
-                .options
-                .nemesis
-                .iter()
-                .filter(|fault| fault.can_follow_event())
-            {
-                let is_crash = matches!(fault, Fault::Kill | Fault::Power);
-                let weight = if is_crash { 4.0 } else { 1.0 };
-                pairs.push((
-                    (event.as_str(), fault),
-                    weight / f64::from(count.max(2).ilog2()),
-                ));
+            for &fault in &self.cell.options.nemesis {
+                let targets: &[NemesisTarget] = if is_crash(fault) {
+                    &[Node, Majority, All]
+                } else {
+                    &[Node]
+                };
+                for &target in targets {
+                    if fault.can_follow_event() && self.has_target(target) {
+                        let aim = Aim {
+                            event,
+                            fault,
+                            target,
+                        };
+                        aims.push((aim, aim.weight(count)));
+                    }
+                }
             }
         }
-        weighted_shuffle(pairs, &mut self.seed.stream("search/pairs"))
+        weighted_shuffle(aims, &mut self.seed.stream("search/aims"))
     }
 
     /// Returns the faults that cause an outage. Pauses and partitions come twice, and tend to come
@@ -135,7 +179,8 @@ impl<'a> Search<'a> {
             NemesisTarget::Node => true,
             NemesisTarget::Leader => is_cluster && self.scenario.transport.is_some(),
             NemesisTarget::Client => has_adapters || self.scenario.has_phase(TaskPhase::Test),
-            NemesisTarget::Majority | NemesisTarget::All => is_cluster,
+            NemesisTarget::Majority => self.cell.options.node_count > 2,
+            NemesisTarget::All => is_cluster,
             NemesisTarget::Sender => false,
         }
     }
@@ -195,6 +240,10 @@ impl<'a> Search<'a> {
             log_uniform(random, MIN_OUTAGE_S, max_s)
         }
     }
+}
+
+fn is_crash(fault: Fault) -> bool {
+    matches!(fault, Fault::Kill | Fault::Power)
 }
 
 fn is_outage(fault: Fault) -> bool {

@@ -186,14 +186,21 @@ fn searched_options(keys: &str) -> Vec<RunOptions> {
 }
 
 #[test]
-fn tries_every_pair_before_repeating_one() {
-    let pairs: BTreeSet<_> = searched_options("")
+fn tries_every_aim_before_repeating_one() {
+    // Each of the three events gets a pause, and a kill with three targets.
+    let aims: BTreeSet<_> = searched_options("")
         .into_iter()
-        .filter_map(|options| Some((options.nemesis_after?, options.nemesis)))
-        .take(6)
+        .filter_map(|options| {
+            Some((
+                options.nemesis_after?,
+                options.nemesis,
+                options.nemesis_target,
+            ))
+        })
+        .take(12)
         .collect();
 
-    assert_eq!(pairs.len(), 6);
+    assert_eq!(aims.len(), 12);
 }
 
 #[test]
