@@ -362,7 +362,7 @@ impl<'a> Engine<'a> {
             Timer::Sigterm(node) => self.send_sigterm(node),
             Timer::Sigkill(node) => self.send_sigkill(node),
             Timer::GraceEnd(node, incarnation) => self.on_grace_end(node, incarnation),
-            Timer::RolloutStep(fault) => self.start_rolling_step(fault),
+            Timer::RolloutSettled(fault) => self.finish_rolling_step(fault),
             Timer::RolloutPoll(fault) => self.poll_rolling_step(fault),
             Timer::Check(index) => self.poll_check(index),
             Timer::Probe(id) if let Some(index) = self.final_checks.waiting_on(id) => {

@@ -229,10 +229,12 @@ impl Engine<'_> {
         }
 
         let have_tasks_ended = self.advance_tasks(TaskPhase::Test);
-        if have_tasks_ended && self.plan.waits_out_faults() {
-            self.nemesis.disarm();
+        if have_tasks_ended && self.plan.layout.is_driven_by_tests() {
+            let actions = self.nemesis.on_tests_ended();
+            self.apply_faults(actions);
+
             // The servers may still have work that a long outage can break.
-            if self.nemesis.active().any(PlannedFault::is_drawn) {
+            if self.plan.waits_out_faults() && self.nemesis.active().any(PlannedFault::is_drawn) {
                 return None;
             }
         }

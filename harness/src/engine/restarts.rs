@@ -84,30 +84,38 @@ impl Engine<'_> {
         }
     }
 
-    pub(super) fn start_rolling_step(&mut self, fault: FaultId) {
+    fn start_rolling_step(&mut self, fault: FaultId) {
         let actions = self.nemesis.start(&mut self.cx, fault);
         self.apply_faults(actions);
         self.cx
             .schedule_in(POLL_INTERVAL_NS, Timer::RolloutPoll(fault));
     }
 
-    /// Schedules the next step if the node of `fault` is ready, or has failed to return.
+    /// Lets a step settle once its node is ready, or has failed to return.
     pub(super) fn poll_rolling_step(&mut self, fault: FaultId) {
-        let is_booting = self
-            .nemesis
-            .victims(fault)
-            .iter()
-            .any(|&process| self.nodes[process].is_booting() && !self.nodes[process].paused);
-        if is_booting || self.nemesis.is_fault_active(fault) {
+        let is_returning = |&process: &usize| {
+            if self.nemesis.keeps_down(process) || self.nemesis.keeps_paused(process) {
+                self.nemesis.has_temporary_fault()
+            } else {
+                self.nodes[process].is_booting()
+            }
+        };
+        if self.nemesis.victims(fault).iter().any(is_returning)
+            || self.nemesis.is_fault_active(fault)
+        {
             self.cx
                 .schedule_in(POLL_INTERVAL_NS, Timer::RolloutPoll(fault));
             return;
         }
 
+        self.cx.schedule_in(SETTLE_NS, Timer::RolloutSettled(fault));
+    }
+
+    pub(super) fn finish_rolling_step(&mut self, fault: FaultId) {
         let finished = self.rollout.steps.pop_front();
         debug_assert_eq!(finished, Some(fault));
         if let Some(&next) = self.rollout.steps.front() {
-            self.cx.schedule_in(SETTLE_NS, Timer::RolloutStep(next));
+            self.start_rolling_step(next);
         }
     }
 }

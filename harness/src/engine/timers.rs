@@ -53,9 +53,9 @@ pub(super) enum Timer {
     Sigkill(usize),
     /// This process and incarnation has had its time to exit for a restart.
     GraceEnd(usize, u32),
-    /// This step of a rolling restart starts.
-    RolloutStep(FaultId),
-    /// This step of a rolling restart may be complete.
+    /// This step of a rolling restart is complete.
+    RolloutSettled(FaultId),
+    /// The node of this step may have returned.
     RolloutPoll(FaultId),
     /// The `[[check]]` with this index observes its condition.
     Check(usize),

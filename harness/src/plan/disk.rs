@@ -25,7 +25,8 @@ impl Plan {
             let (mut minority, _) = self.failure_order();
             let eligible = self.layout.eligible_nodes(fault.fault).unwrap_or_default();
             minority.retain(|node| eligible.contains(node));
-            minority.truncate(nodes.len());
+            let max_count = (eligible.len().saturating_sub(1) / 2).max(1);
+            minority.truncate(nodes.len().min(max_count));
             *nodes = minority;
         }
     }

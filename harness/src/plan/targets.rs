@@ -70,8 +70,8 @@ impl Plan {
                 && fault.fault.can_follow_event()
             {
                 let is_waiting = waits.next() == Some(true);
-                if is_waiting {
-                    let target = *random.choose(&choices).unwrap_or(&NemesisTarget::Node);
+                let target = *random.choose(&choices).unwrap_or(&NemesisTarget::Node);
+                if is_waiting && target.can_follow_event() {
                     self.await_event(fault, name, target, &mut random);
                     continue;
                 }

@@ -20,7 +20,16 @@ impl Plan {
         }
 
         let mut random = self.seed.stream("faults/packets");
+        let mut awaits_event = false;
         for fault in faults {
+            // The event may not depend on any traffic.
+            if fault.aim.event.is_some() && !awaits_event {
+                awaits_event = true;
+                fault.end_ns -= fault.begin_ns;
+                fault.begin_ns = 0;
+                continue;
+            }
+
             let fraction = fault.begin_ns as f64 / 1e9 / self.options.time_limit;
             let growth = (MAX_PACKETS / LINEAR_PACKETS).powf(fraction);
             let number = 1 + (LINEAR_PACKETS * (growth - 1.0)) as u64;

@@ -149,3 +149,42 @@ fn debugger_stops_in_the_chosen_node_and_in_new_threads() {
         "> .../server.py(4)\n7000)",
     );
 }
+
+#[test]
+fn test_that_kills_its_runner_is_named() {
+    let Some(env) = set_up("unittest-failure") else {
+        return;
+    };
+    env.write(
+        "test_total.py",
+        "import os, unittest
+class T(unittest.TestCase):
+    def setUp(self): self.id = 5
+    def test_a(self): pass
+    def test_b(self): os._exit(3)
+unittest.main()",
+    );
+
+    env.assert_prints(
+        TEST,
+        1,
+        "FAIL: t exited with code 3, expected 0. It was running T.test_b.",
+    );
+}
+
+#[test]
+fn hung_test_releases_its_locks() {
+    let Some(env) = set_up("hung-test") else {
+        return;
+    };
+    env.write(
+        "app.toml",
+        "scenario.name = 's'
+        process = [
+            { name = 't', phase = 'test', dir = '.', command = ['flock', 'f', 'sleep', '99'] },
+            { name = 'audit', phase = 'final', dir = '.', command = ['flock', '-n', 'f', 'true'] },
+        ]",
+    );
+
+    env.assert_prints(TEST, 1, "t did not exit\naudit PASS");
+}

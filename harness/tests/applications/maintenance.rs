@@ -114,3 +114,24 @@ fn faults_that_cannot_apply_are_refused() {
         env.assert_prints(&format!("splitbrain test {arguments}"), 2, reason);
     }
 }
+
+#[test]
+fn upgrade_happens_even_after_a_short_test() {
+    let Some(env) = set_up("maintenance") else {
+        return;
+    };
+    env.write(
+        "app.toml",
+        "scenario.name = 's'
+        process = [
+            { name = 'server', command = ['sleep', '99'], upgrade = ['false'] },
+            { name = 't', phase = 'test', command = ['sleep', '1'] },
+        ]",
+    );
+
+    env.assert_prints(
+        "splitbrain test app.toml --nemesis upgrade",
+        1,
+        "server exited",
+    );
+}

@@ -66,6 +66,7 @@ impl World {
 
     unreachable_methods! {
         fn stats() -> Stats;
+        fn holds_file_lock(usize) -> bool;
         fn timeouts_s() -> &BTreeSet<u64>;
         fn switches() -> Vec<Switch>;
         fn crashed_node() -> Option<usize>;

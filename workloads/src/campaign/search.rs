@@ -74,9 +74,10 @@ impl<'a> Search<'a> {
         let random = &mut self.seed.nth(number.into()).stream("search");
         let turn = (number / KINDS_OF_RUN) as usize;
         match number % KINDS_OF_RUN {
-            1 if let Some(fault) = self.outages().into_iter().cycle().nth(turn) => {
+            1 if let Some((fault, target)) = self.outages().into_iter().cycle().nth(turn) => {
                 drawn.nemesis = vec![fault];
-                drawn.nemesis_target = self.draw_outage_targets(fault, random);
+                drawn.nemesis_target =
+                    vec![target.unwrap_or_else(|| self.draw_scope(fault, random))];
                 self.with_long_outages(drawn, random)
             }
             2 if let Some(aim) = self.aims().into_iter().cycle().nth(turn) => RunOptions {
@@ -115,7 +116,10 @@ impl<'a> Search<'a> {
     fn aims(&self) -> Vec<Aim<'a>> {
         use NemesisTarget::{All, Majority, Node};
 
-        if self.cell.is_fixed("nemesis_after") || self.cell.is_fixed("nemesis") {
+        if self.cell.is_fixed("nemesis_after")
+            || self.cell.is_fixed("nemesis")
+            || !self.cell.options.can_await_events()
+        {
             return Vec::new();
         }
 
@@ -142,34 +146,32 @@ impl<'a> Search<'a> {
         weighted_shuffle(aims, &mut self.seed.stream("search/aims"))
     }
 
-    /// Returns the faults that cause an outage. Pauses and partitions come twice, and tend to come
-    /// first, because their victims survive and may use a role or a lease that they have lost.
-    fn outages(&self) -> Vec<Fault> {
+    /// Returns the faults that cause an outage, each with its target unless that is random.
+    fn outages(&self) -> Vec<(Fault, Option<NemesisTarget>)> {
+        use NemesisTarget::{Client, Leader};
+
         if self.cell.is_fixed("nemesis_duration") {
             return Vec::new();
         }
 
+        let faults = &self.cell.options.nemesis;
         let mut outages = Vec::new();
-        for &fault in &self.cell.options.nemesis {
-            if matches!(fault, Fault::Pause | Fault::Partition) {
-                outages.extend([(fault, 16.0), (fault, 2.0)]);
-            } else if is_outage(fault) {
-                outages.push((fault, 1.0));
+        for &fault in faults.iter().filter(|fault| is_outage(**fault)) {
+            outages.push(((fault, None), 1.0));
+        }
+
+        // These victims survive, and may go on to use a role or a lease that they have lost.
+        for (fault, target) in [
+            (Fault::Pause, Client),
+            (Fault::Pause, Leader),
+            (Fault::Partition, Leader),
+        ] {
+            if faults.contains(&fault) && self.has_target(target) {
+                let outage = (fault, Some(target));
+                outages.extend([(outage, 32.0), (outage, 2.0)]);
             }
         }
         weighted_shuffle(outages, &mut self.seed.stream("search/outages"))
-    }
-
-    /// Draws the targets of long outages. Leaders and clients hold the leases.
-    fn draw_outage_targets(&self, fault: Fault, random: &mut RandomStream) -> Vec<NemesisTarget> {
-        let mut targets = vec![NemesisTarget::Leader, NemesisTarget::Client];
-        targets.retain(|&target| self.has_target(target) && target.applies_to(fault));
-
-        let hits_others = random.random_ratio(1, 2);
-        if hits_others || targets.is_empty() {
-            targets.push(self.draw_scope(fault, random));
-        }
-        targets
     }
 
     fn has_target(&self, target: NemesisTarget) -> bool {
@@ -207,7 +209,7 @@ impl<'a> Search<'a> {
         let (extension_s, max_interval_s) = if is_driven_by_tests {
             (0.0, base_s / 10.0)
         } else {
-            (1.5 * duration_s, base_s / 4.0)
+            (1.5 * duration_s, (base_s / 4.0).min(duration_s))
         };
 
         RunOptions {

@@ -80,6 +80,12 @@ keyword_enum! {
 }
 
 impl NemesisTarget {
+    /// Returns whether the target can include the node of an event, whichever that is.
+    #[must_use]
+    pub fn can_follow_event(self) -> bool {
+        matches!(self, Self::Node | Self::Majority | Self::All)
+    }
+
     /// Returns whether `fault` can be aimed at this target.
     #[must_use]
     pub fn applies_to(self, fault: Fault) -> bool {

@@ -226,6 +226,13 @@ impl RunOptions {
         Self::from_fields(merged).unwrap_or(self)
     }
 
+    /// Returns whether any random fault can wait for an event of `nemesis_after`.
+    pub(crate) fn can_await_events(&self) -> bool {
+        let targets = &self.nemesis_target;
+        self.nemesis.iter().any(|fault| fault.can_follow_event())
+            && (targets.is_empty() || targets.iter().any(|target| target.can_follow_event()))
+    }
+
     /// Returns whether the options ask for any fault to be injected.
     #[must_use]
     pub fn has_faults(&self) -> bool {

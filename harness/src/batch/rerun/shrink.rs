@@ -67,22 +67,19 @@ pub(crate) fn shrink(
     };
 
     let outcome = runner.try_candidate(&recorded.plan, "original run", usize::MAX)?;
+    // Leave time for the run that verifies the result.
+    runner.deadline = started_at.checked_add(limits.timeout.saturating_sub(started_at.elapsed()));
+    if runner.is_out_of_time() {
+        runner.executor.check_signal()?;
+        let timeout_s = limits.timeout.as_secs();
+        let text =
+            format!("cannot shrink within {timeout_s} s: the runs are too slow. Raise --timeout.");
+        return Err(FatalError::new(Exit::Unknown, text));
+    }
     let TrialOutcome::Reproduced(trace) = outcome else {
         runner.executor.check_signal()?;
-        if runner.is_out_of_time() {
-            let text = format!(
-                "cannot shrink within {} s, because one run takes longer. Raise --timeout.",
-                limits.timeout.as_secs()
-            );
-            return Err(FatalError::new(Exit::Unknown, text));
-        }
         return Err(not_reproduced_error(recorded, &runner.target));
     };
-
-    // Leave time for the run that verifies the result.
-    runner.deadline = runner
-        .deadline
-        .map(|deadline| deadline - started_at.elapsed());
 
     let mut shrinker = Shrinker::new(recorded.plan.clone(), trace).for_failure(&runner.target);
     let is_complete = runner.search(&mut shrinker, limits.max_runs)?;

@@ -349,6 +349,11 @@ impl NodeBackend for VirtualBackend<'_> {
     }
 
     fn abandon(&mut self, node: usize) {
+        // Other tasks may need its locks.
+        if self.world.holds_file_lock(node) {
+            self.kill(node);
+            return;
+        }
         self.world.pause(node);
         self.nodes[node].is_muted = true;
     }

@@ -297,10 +297,15 @@ impl<'a> Nemesis<'a> {
         }
     }
 
-    /// Gives up the faults that still wait for a packet or an event.
-    pub(super) fn disarm(&mut self) {
-        self.awaited_packets.clear();
+    /// Gives up the faults that still wait for a packet or an event. A rolling fault happens only
+    /// once, so it starts now instead.
+    pub(super) fn on_tests_ended(&mut self) -> Vec<NemesisAction> {
         self.awaited_events.clear();
+        std::mem::take(&mut self.awaited_packets)
+            .into_iter()
+            .filter(|packet| self.fault(packet.fault).fault.is_rolling())
+            .map(|packet| NemesisAction::Start(packet.fault))
+            .collect()
     }
 
     fn await_responses(&mut self, fault: FaultId, responses: &'a ResponseCount) {

@@ -38,6 +38,18 @@ pub(crate) fn from_name(program: &Path) -> Runtime {
     }
 }
 
+/// Returns whether the command line of Python has none of the flags `-E`, `-I` and `-S`.
+pub(crate) fn loads_sitecustomize(args: &[Vec<u8>]) -> bool {
+    let mut flags = args
+        .iter()
+        .skip(1)
+        .map_while(|arg| arg.strip_prefix(b"-"))
+        .flatten()
+        // These flags are followed by other text.
+        .take_while(|flag| !b"cmWX-".contains(flag));
+    !flags.any(|flag| b"EIS".contains(flag))
+}
+
 /// Makes `dir` the first entry of `PYTHONPATH` in a list of `NAME=value` entries.
 pub(crate) fn prepend_python_path(env: &mut Vec<Vec<u8>>, dir: &[u8]) {
     const NAME: &[u8] = b"PYTHONPATH=";

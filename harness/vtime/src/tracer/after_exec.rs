@@ -132,7 +132,9 @@ impl World {
             .map(|arg| arg.as_bytes().to_vec());
         let after_name = stack.args.len().min(1);
         stack.args.splice(after_name..after_name, added);
-        if runtimes::from_name(&program) == Runtime::Python {
+        if runtimes::from_name(&program) == Runtime::Python
+            && runtimes::loads_sitecustomize(&stack.args)
+        {
             self.add_python_hook(&mut stack.env);
         }
         self.files.record_opened_file(program);

@@ -1,7 +1,7 @@
 //! Stops, signals and resumes threads on behalf of the tools in `debug`.
 
-use std::io;
 use std::os::unix::net::UnixStream;
+use std::{fs, io};
 
 use super::World;
 use super::debug::pdb::STOP_SIGNAL;
@@ -26,6 +26,18 @@ impl World {
             return None;
         }
         Some(self.node_index(crash.thread))
+    }
+
+    /// Returns whether a process of `node` holds a lock of `flock` or `fcntl`.
+    #[must_use]
+    pub fn holds_file_lock(&self, node: usize) -> bool {
+        self.pids(node)
+            .iter()
+            .filter_map(|pid| fs::read_dir(format!("/proc/{pid}/fdinfo")).ok())
+            .flat_map(Iterator::flatten)
+            .any(|entry| {
+                fs::read_to_string(entry.path()).is_ok_and(|info| info.contains("\nlock:"))
+            })
     }
 
     /// Returns whether the user has left a debugger.

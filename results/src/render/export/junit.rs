@@ -115,7 +115,6 @@ fn check_case(check: &CheckResult, run: &VerdictDocument) -> TestCase {
 
 /// Returns a case for each test that the task of `check` has run.
 fn test_cases(check: &CheckResult, run: &VerdictDocument) -> Vec<TestCase> {
-    // A runner may accept a failure, for example after a retry.
     let verdict = check.verdict().min(run.verdict);
 
     let mut cases = Vec::new();
@@ -129,6 +128,11 @@ fn test_cases(check: &CheckResult, run: &VerdictDocument) -> Vec<TestCase> {
                 let details = CheckResult::from_anomaly(&name, anomaly.clone());
                 let text = check_text(&details, &run.evidence);
                 status(verdict, &anomaly.summary, anomaly.kind.as_str(), &text)
+            }
+            (TestStatus::Failed, None) if verdict == Verdict::Valid => {
+                let mut ignored = TestCaseStatus::skipped();
+                ignored.set_message("The test failed, but its runner exited as expected.");
+                ignored
             }
             (TestStatus::Failed, None) => status(verdict, "The test failed.", "wrong-exit", ""),
             (TestStatus::Passed, None) => TestCaseStatus::success(),

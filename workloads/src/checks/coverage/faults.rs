@@ -107,7 +107,7 @@ impl FaultCoverage {
             allows_unused_links: scenario.may_avoid_links,
             unused_links: required_links(scenario),
             has_clients: !layout.clients.is_empty(),
-            awaits_event: options.nemesis_after.is_some(),
+            awaits_event: options.nemesis_after.is_some() && options.can_await_events(),
             silent_nodes: Some(nodes),
             lacks_datagrams: layout.transport != Some(Transport::Stdio),
             allows_silence: layout.transport == Some(Transport::Stdio),

@@ -185,7 +185,10 @@ fn quote_failure(outcome: &TaskOutcome) -> String {
     if let Some(error) = exit.describe_error() {
         text += &sentence(&error);
     }
-    if let Some(line) = &exit.last_line {
+    // A runner may have printed only the dots of its progress.
+    if let Some(line) = &exit.last_line
+        && line.contains(char::is_alphanumeric)
+    {
         text += &sentence(line);
     }
     text

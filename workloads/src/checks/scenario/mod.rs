@@ -178,7 +178,9 @@ impl<'a> ScenarioResults<'a> {
             }
         }
 
-        if anomalies.is_empty() || failure.kind() == AnomalyKind::TimedOut {
+        let has_ended_early = failure.kind() == AnomalyKind::TimedOut
+            || attempt.tests_with(TestStatus::Running).next().is_some();
+        if anomalies.is_empty() || has_ended_early {
             let site = match failure {
                 CheckFailure::WrongExit(TaskOutcome::Exited(exit)) => {
                     Some(script_site(&check.name, exit))
@@ -216,11 +218,14 @@ impl<'a> ScenarioResults<'a> {
         sentences.into_iter().map(Step::from).collect()
     }
 
-    /// Names the test that was running when a task timed out.
-    fn name_hung_tests(&self, check: &mut CheckResult) {
-        for index in 0..check.anomalies.len() {
+    /// Names the test that was running when a task timed out or died.
+    fn name_unfinished_tests(&self, check: &mut CheckResult) {
+        let count = check.anomalies.len();
+        for index in 0..count {
             let anomaly = &mut check.anomalies[index];
-            if anomaly.kind == AnomalyKind::TimedOut
+            // The exit of the task comes after its failed tests.
+            let is_exit = anomaly.kind == AnomalyKind::WrongExit && index + 1 == count;
+            if (is_exit || anomaly.kind == AnomalyKind::TimedOut)
                 && let Some(task) = anomaly.nodes.first()
                 && let Some(attempt) = self.attempts.get(task.as_str())
                 && let Some(test) = attempt.tests_with(TestStatus::Running).last()
@@ -234,7 +239,7 @@ impl<'a> ScenarioResults<'a> {
     /// Adds the replaced words and the texts of `[explain]` to the anomalies in `results`.
     pub(super) fn explain(&self, results: &mut [CheckResult]) {
         for check in &mut *results {
-            self.name_hung_tests(check);
+            self.name_unfinished_tests(check);
         }
 
         for anomaly in results.iter_mut().flat_map(|check| &mut check.anomalies) {

@@ -191,8 +191,8 @@ impl Scenario {
                     .find(|&&target| !can_aim(options, target))?;
                 &format!("no fault in `nemesis` can be aimed at `{target}`")
             }
-            "nemesis_after" if !options.nemesis.iter().any(|kind| kind.can_follow_event()) => {
-                "`nemesis` has no fault that can wait for an event, such as `kill`"
+            "nemesis_after" if !options.can_await_events() => {
+                "there is no fault that can wait for an event, such as `kill` on any `node`"
             }
             "nemesis_delay" if !has_delays && !awaits_messages => {
                 "`nemesis` has neither `delay` nor `reorder`"

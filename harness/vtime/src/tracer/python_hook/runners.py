@@ -43,8 +43,12 @@ def observe(result_class, method, listener):
     def observed(result, test, *arguments, **options):
         if method == "startTest":
             running.append(None)
-        if len(running) <= 1 and not options and getattr(test, "id", None):
-            listener(str(test.id()).replace("__main__.", ""), *arguments)
+        if len(running) <= 1 and not options:
+            try:
+                # A test may have an attribute `id` of its own.
+                listener(type(test).id(test).replace("__main__.", ""), *arguments)
+            except Exception:
+                pass  # An unusual test must not fail because it is observed.
         if method == "stopTest" and running:
             running.pop()
         return original(result, test, *arguments, **options)

@@ -46,6 +46,8 @@ def on_failure(label, error, traceback):
 def on_breakpoint(*arguments, **options):
     if request(HAS_DEBUGGER):
         debug("set_trace", sys._getframe(1))
+    else:
+        return sys.__breakpointhook__(*arguments, **options)
 
 
 def on_exception(kind, error, traceback, report=sys.excepthook):
