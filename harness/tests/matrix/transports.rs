@@ -86,9 +86,14 @@ fn write_scenario(env: &TestEnv, transport: &str, fault: Fault, is_broken: bool)
         "none"
     };
     let options = format!("node_count = {node_count}\nnemesis = ['{fault}']");
-    let text = template
+    let mut text = template
         .replace("BUG", behavior)
         .replace("node_count = 2", &options);
+    if fault == Fault::Wipe {
+        // A node that has lost its disk cannot repeat its earlier reads at once.
+        env.assert_succeeds("cp $ROOT/workloads/scenarios/servers/final-set.toml .");
+        text = text.replace("g-set", "final-set.toml");
+    }
     env.write("s.toml", &text);
 }
 

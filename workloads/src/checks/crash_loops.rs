@@ -143,7 +143,7 @@ impl CrashLoops {
                 self.on_crash(&event.node, exit, faults);
             }
             NodeEventKind::Exited(_) | NodeEventKind::Killed | NodeEventKind::Stopped(_) => {
-                process.stop(self.now_ns)
+                process.stop(self.now_ns);
             }
             _ => {}
         }

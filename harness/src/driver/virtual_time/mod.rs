@@ -322,7 +322,7 @@ impl Driver<'_, VirtualBackend<'_>> {
                 unreachable!("`write_log` has taken the event")
             }
             EventKind::FileEvent(action, end_ns) => {
-                self.step(Input::FileEvent(node, &action, end_ns))
+                self.step(Input::FileEvent(node, &action, end_ns));
             }
             EventKind::DiskFault(hit) => self.step(Input::DiskFault(node, hit)),
             EventKind::Stall(duration_ns) => self.step(Input::Stall(node, duration_ns)),

@@ -37,7 +37,6 @@ impl Bytecode {
     pub(super) async fn prepare(project: &Path) -> io::Result<Self> {
         let mut bytecode = Self::default();
         let environment = dir_entries(project)
-            .into_iter()
             .map(|entry| entry.path())
             .filter(|dir| lookup::is_file(dir.join("pyvenv.cfg")))
             .min();

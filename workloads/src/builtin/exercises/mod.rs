@@ -301,7 +301,7 @@ impl<C: ExerciseCheck> Monitor for ExerciseMonitor<C> {
             Event::Fault(_) => {}
             Event::Node(event) => match event.kind {
                 NodeEventKind::Killed | NodeEventKind::Stopped(_) => {
-                    self.check.on_kill(&event.node)
+                    self.check.on_kill(&event.node);
                 }
                 NodeEventKind::Ready => self.run.timers_reliable_since_ns = event.time_ns,
                 _ => {}

@@ -235,7 +235,7 @@ impl<'a> Coverage<'a> {
 pub fn has_aimed_fault(checks: &[CheckResult]) -> bool {
     checks
         .iter()
-        .any(|check| check.stats.get(AIMED_STAT).is_some())
+        .any(|check| check.stats.contains_key(AIMED_STAT))
 }
 
 /// Returns whether identical nodes must share their data, but the only client uses one of them. The
