@@ -49,7 +49,8 @@ fn each_test_of_pytest_is_a_case() {
     env.assert_prints(
         "cat j.xml",
         0,
-        "<testcase...test_known... <skipped...test_library failed in test_pay.py:9: JSONDecodeError...test_ok",
+        "<testcase...test_known... <skipped
+        ...test_library failed in test_pay.py:9: JSONDecodeError...test_ok",
     );
     env.assert_prints("echo 'p total + 100' | splitbrain debug", 0, "(Pdb) 141");
 }

@@ -32,8 +32,8 @@ struct Aim<'a> {
 }
 
 impl Aim<'_> {
-    /// Returns the priority, given how often the event has occurred. The best aim is a crash between
-    /// the steps of a rare change, such as a snapshot and the truncation of its log.
+    /// Returns the priority, given how often the event has occurred. The best aim is a crash
+    /// between the steps of a rare change, such as a snapshot and the truncation of its log.
     fn weight(&self, event_count: u64) -> f64 {
         let is_step = [": rename ", ": truncate "]
             .iter()
