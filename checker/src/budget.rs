@@ -42,8 +42,6 @@ pub enum Exhausted {
     Memory,
     /// The limit set by [`Budget::with_step_limit`] was reached.
     Steps,
-    /// More than 2048 operations are pending at once, which is the most that a search can track.
-    PendingOps,
 }
 
 impl Exhausted {
@@ -54,7 +52,6 @@ impl Exhausted {
             Self::Time => "the time limit was reached",
             Self::Memory => "the memory limit was reached",
             Self::Steps => "the search reached its step limit",
-            Self::PendingOps => "more than 2048 operations are pending at once",
         }
     }
 }

@@ -46,9 +46,7 @@ pub fn build_level_report(
     }
 
     let ops = &accesses.ops;
-    let steps = if settings.decides_all_levels {
-        u64::MAX
-    } else if ops.len() <= SMALL_HISTORY_OPS {
+    let steps = if ops.len() <= SMALL_HISTORY_OPS {
         SMALL_HISTORY_STEPS
     } else {
         STEPS_PER_OP * ops.len() as u64
@@ -64,6 +62,17 @@ pub fn build_level_report(
     if let Some(level) = requested
         && let LevelStatus::Unknown(UnknownReason::Exhausted(_)) = report.status(level)
         && let Ok(more) = check_selected(initial, ops, &[level], budget)
+    {
+        report.merge(more);
+    }
+
+    // The other levels come last, so that they cannot starve the requested one.
+    let is_exhausted = |status: &LevelStatus<Val>| {
+        matches!(status, LevelStatus::Unknown(UnknownReason::Exhausted(_)))
+    };
+    if settings.decides_all_levels
+        && report.statuses().any(|(_, status)| is_exhausted(status))
+        && let Ok(more) = check_all(initial, ops, budget)
     {
         report.merge(more);
     }

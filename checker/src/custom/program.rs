@@ -352,6 +352,10 @@ impl Model for Session<'_> {
         }
     }
 
+    fn step_cost(&self) -> u64 {
+        STEPS_PER_REQUEST
+    }
+
     fn role(&self, op: &ProgramOp) -> Role {
         op.role
     }

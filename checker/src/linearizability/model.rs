@@ -52,6 +52,12 @@ pub trait Model {
     #[doc(hidden)]
     fn prefetch(&self, _state: &Self::State, _ops: &mut dyn Iterator<Item = &Self::Op>) {}
 
+    /// Returns the approximate cost of a step, as a multiple of that of a lookup in a hash table.
+    #[doc(hidden)]
+    fn step_cost(&self) -> u64 {
+        2
+    }
+
     /// Classifies an operation. The default, `Update`, is always correct. The other roles let the
     /// search prune more.
     fn role(&self, op: &Self::Op) -> Role {

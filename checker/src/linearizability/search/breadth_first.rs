@@ -65,6 +65,11 @@ impl<'a, B: SlotSet> BreadthFirstSearch<'a, B> {
         }
     }
 
+    /// Returns the work that was spent on counting indeterminate operations.
+    pub(crate) fn usage_work(&self) -> u64 {
+        self.successors.usages.work()
+    }
+
     /// Returns statistics on the position that took the most steps, if they are a large share of
     /// the total. In that case, the progress so far does not predict the remaining work.
     pub(crate) fn hotspot(&self) -> Option<Hotspot> {

@@ -80,6 +80,11 @@ impl<'a, B: SlotSet> DepthFirstSearch<'a, B> {
         }
     }
 
+    /// Returns the work that was spent on counting indeterminate operations.
+    pub(crate) fn usage_work(&self) -> u64 {
+        self.successors.usages.work()
+    }
+
     /// Advances to the next return event whose operation is not in `config.satisfied`, and returns
     /// that operation. Returns `None` at the end of the history.
     fn advance_to_unsatisfied(&mut self, config: &mut Config<B>) -> Option<OpId> {

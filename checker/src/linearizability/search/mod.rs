@@ -1,15 +1,17 @@
 //! Exact linearizability search for any model.
 //!
 //! ```text
-//! TimedOp ──► Problem ──► SuccessorGenerator ─┬─► BreadthFirstSearch ─┬─► first result
-//!                                             └─► DepthFirstSearch ───┘
+//! TimedOp ──► Problem ─┬─► SuccessorGenerator ─┬─► BreadthFirstSearch ─┬─► first result
+//!                      │                       └─► DepthFirstSearch ───┤
+//!                      └─────────────────────────► CallOrderSearch ────┘
 //! ```
 //!
 //! - `problem`: the ordered events, and the role and kind of each operation.
 //! - `pending_ops`: the operations that are pending at a position in the history.
 //! - `config`: search configurations and their subsumption.
 //! - `successors`: successor generation, and the reductions that prune it.
-//! - `breadth_first`, `depth_first`: the two search strategies.
+//! - `breadth_first`, `depth_first`, `call_order`: the search strategies.
+//! - `schedule`: lets them take turns.
 //! - `linearization`: builds a linearization from the steps of a search, and verifies one.
 //! - `state_space`: interned states and cached transitions.
 //! - `trail`: the steps that led to each configuration.
@@ -23,11 +25,13 @@
 //! budget bounds its memory.
 
 mod breadth_first;
+mod call_order;
 mod config;
 mod depth_first;
 mod linearization;
 mod pending_ops;
 mod problem;
+mod schedule;
 mod slot_set;
 mod state_space;
 mod successors;
@@ -43,10 +47,10 @@ use crate::budget::{Budget, Exhausted};
 use crate::history::TimedOp;
 use crate::linearizability::model::Model;
 use crate::report::Hotspot;
-use breadth_first::BreadthFirstSearch;
-use depth_first::DepthFirstSearch;
+
 use problem::{OpId, Problem};
-use slot_set::{SlotSet, WideSlotSet};
+use schedule::{run_in_call_order, run_interleaved};
+use slot_set::WideSlotSet;
 use state_space::{ModelAdapter, StateSpace, TransitionSystem};
 
 /// The result of a linearizability search.
@@ -93,9 +97,8 @@ pub struct SearchProgress {
 /// Searches for a linearization of `ops`, which need not be sorted. The result includes the
 /// linearization only if `with_order` is set.
 ///
-/// A depth-first and a breadth-first search alternate on the calling thread until one finishes, so
-/// the result is deterministic. At most 2,048 operations may be pending at once, not counting
-/// indeterminate ones.
+/// The strategies alternate on the calling thread until one finishes, so the result is
+/// deterministic.
 pub fn search<M: Model>(
     model: &M,
     ops: &[TimedOp<M::Op>],
@@ -125,13 +128,7 @@ fn solve(
     } else if problem.fits_in::<WideSlotSet>() {
         run_interleaved::<WideSlotSet>(problem, space, budget, with_order)
     } else {
-        SearchResult::Undecided(SearchProgress {
-            position: 0,
-            explored_events: 0,
-            total_events: problem.events.len(),
-            hotspot: None,
-            exhausted: Exhausted::PendingOps,
-        })
+        run_in_call_order(problem, space, budget, with_order)
     }
 }
 
@@ -155,59 +152,11 @@ enum SearchOutcome {
     NotLinearizable(OpId),
 }
 
-/// Maximum length of a slice, which is the number of steps that each search runs between two budget
-/// checks. A slice takes well under a millisecond.
-const MAX_SLICE_STEPS: u64 = 256;
-/// The number of steps between budget checks is halved when memory usage grows by more than
-/// `memory_bytes / MEMORY_GROWTH_DIVISOR` between two checks.
-const MEMORY_GROWTH_DIVISOR: usize = 64;
-/// Number of budget steps charged per search step.
-const STEP_COST: u64 = 32;
-
-fn run_interleaved<'a, B: SlotSet>(
-    problem: &'a Problem,
-    space: &'a RefCell<StateSpace<'a>>,
-    budget: &Budget<'_>,
-    with_order: bool,
-) -> SearchResult {
-    let mut breadth = BreadthFirstSearch::<B>::new(problem, space, with_order);
-    let mut depth = DepthFirstSearch::<B>::new(problem, space, with_order);
-    let mut slice = 1;
-    let mut previous_bytes = 0;
-    loop {
-        let outcome = depth.advance(slice).or_else(|| breadth.advance(slice));
+impl From<SearchOutcome> for SearchResult {
+    fn from(outcome: SearchOutcome) -> Self {
         match outcome {
-            Some(SearchOutcome::Linearizable(order)) => return SearchResult::Linearizable(order),
-            Some(SearchOutcome::NotLinearizable(stuck)) => {
-                return SearchResult::NotLinearizable { op: stuck };
-            }
-            None => {}
+            SearchOutcome::Linearizable(order) => Self::Linearizable(order),
+            SearchOutcome::NotLinearizable(op) => Self::NotLinearizable { op },
         }
-
-        let events = breadth.position().max(depth.position());
-        (budget.on_progress)(format_args!(
-            "explained {events} of the {} events of an object",
-            problem.events.len()
-        ));
-
-        let bytes = space.borrow().memory_bytes() + breadth.memory_bytes() + depth.memory_bytes();
-        if let Some(exhausted) = budget.spend(2 * slice * STEP_COST, bytes) {
-            return SearchResult::Undecided(SearchProgress {
-                position: problem.event_position(events),
-                explored_events: breadth.position(),
-                total_events: problem.events.len(),
-                hotspot: breadth.hotspot(),
-                exhausted,
-            });
-        }
-
-        // With large states, a few steps can exhaust the memory budget, so check more often.
-        let growth = bytes.saturating_sub(previous_bytes);
-        slice = if growth > budget.memory_bytes / MEMORY_GROWTH_DIVISOR {
-            (slice / 2).max(1)
-        } else {
-            (slice * 2).min(MAX_SLICE_STEPS)
-        };
-        previous_bytes = bytes;
     }
 }

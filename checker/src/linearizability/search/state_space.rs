@@ -1,5 +1,6 @@
 //! Interns states and caches transitions, so that configurations are small and cheap to compare.
 
+use std::cell::Cell;
 use std::ops::Range;
 
 use rustc_hash::FxHashMap;
@@ -26,6 +27,9 @@ pub(crate) trait TransitionSystem {
 
     /// Appends the IDs of the states that operation `id` can produce from `state` to `next`.
     fn step(&mut self, state: u32, id: OpId, next: &mut Vec<u32>);
+
+    /// See [`Model::step_cost`].
+    fn step_cost(&self) -> u64;
 
     /// See [`Model::prefetch`].
     fn prefetch(&self, state: u32, ids: &mut dyn Iterator<Item = OpId>);
@@ -64,6 +68,10 @@ impl<M: Model> TransitionSystem for ModelAdapter<'_, M> {
         }
     }
 
+    fn step_cost(&self) -> u64 {
+        self.model.step_cost()
+    }
+
     fn prefetch(&self, state: u32, ids: &mut dyn Iterator<Item = OpId>) {
         let state = &self.states.as_slice()[state as usize];
         let mut ops = ids.map(|id| &self.ops[id as usize].op);
@@ -81,11 +89,16 @@ pub(crate) struct StateSpace<'a> {
     /// Maps a state and operation kind to the range of its successors in `next_states`.
     transitions: FxHashMap<(u32, u32), Range<u32>>,
     next_states: Vec<u32>,
+    /// The cost of all transitions so far. The unit is a lookup in the cache.
+    pub(super) work: u64,
+    step_cost: u64,
 }
 
 impl<'a> StateSpace<'a> {
     pub(crate) fn new(system: &'a mut dyn TransitionSystem) -> Self {
         Self {
+            work: 0,
+            step_cost: system.step_cost(),
             system,
             transitions: FxHashMap::default(),
             next_states: Vec::new(),
@@ -100,11 +113,13 @@ impl<'a> StateSpace<'a> {
     /// Appends the states that operation `id` can produce from `state` to `next`. The result is
     /// cached by the operation's `kind`.
     pub(crate) fn step(&mut self, state: u32, id: OpId, kind: u32, next: &mut Vec<u32>) {
+        self.work += 1;
         if let Some(range) = self.transitions.get(&(state, kind)) {
             next.extend_from_slice(&self.next_states[range.start as usize..range.end as usize]);
             return;
         }
 
+        self.work += self.step_cost;
         let old_len = next.len();
         self.system.step(state, id, next);
         if kind < MAX_CACHED_KINDS && self.transitions.len() < MAX_CACHED_TRANSITIONS {
@@ -118,6 +133,7 @@ impl<'a> StateSpace<'a> {
     /// Returns whether the model allows operation `id`, of the given `kind`, in `state`.
     pub(crate) fn is_enabled(&mut self, state: u32, id: OpId, kind: u32) -> bool {
         if let Some(range) = self.transitions.get(&(state, kind)) {
+            self.work += 1;
             return !range.is_empty();
         }
         let mut next = Vec::new();
@@ -144,13 +160,18 @@ struct KindCount {
 /// sorted by kind and has no zero counts.
 pub(crate) struct UsageTable {
     usages: Interner<Box<[KindCount]>>,
+    /// The number of counts that have been copied or compared.
+    touched_counts: Cell<u64>,
 }
 
 impl UsageTable {
     pub(crate) fn new() -> Self {
         let mut usages = Interner::default();
         usages.intern(Box::default());
-        Self { usages }
+        Self {
+            usages,
+            touched_counts: Cell::new(0),
+        }
     }
 
     /// The ID of the usage in which all counts are zero.
@@ -158,6 +179,11 @@ impl UsageTable {
 
     fn counts(&self, usage: u32) -> &[KindCount] {
         &self.usages.as_slice()[usage as usize]
+    }
+
+    /// Returns the cost of all operations so far, in the unit of [`StateSpace::work`].
+    pub(crate) fn work(&self) -> u64 {
+        self.touched_counts.get() / 2
     }
 
     /// Returns the count for `kind` in a usage.
@@ -176,12 +202,17 @@ impl UsageTable {
             Ok(index) => counts[index].count += 1,
             Err(index) => counts.insert(index, KindCount { kind, count: 1 }),
         }
+        self.touched_counts
+            .update(|total| total + counts.len() as u64);
         self.usages.intern(counts.into())
     }
 
     /// Returns whether every count in `usage` is at most the corresponding count in `other`.
     pub(crate) fn is_subset(&self, usage: u32, other: u32) -> bool {
-        let is_covered = |entry: &KindCount| entry.count <= self.count(other, entry.kind);
+        let is_covered = |entry: &KindCount| {
+            self.touched_counts.update(|total| total + 1);
+            entry.count <= self.count(other, entry.kind)
+        };
         usage == other || self.counts(usage).iter().all(is_covered)
     }
 

@@ -1,7 +1,11 @@
-//! Tests both search strategies and their reductions against a brute-force linearizability check.
+//! Tests the search strategies and their reductions against a brute-force linearizability check.
 
 use rand::RngExt;
 
+use super::breadth_first::BreadthFirstSearch;
+use super::call_order::CallOrderSearch;
+use super::depth_first::DepthFirstSearch;
+use super::schedule::STEP_COST;
 use super::*;
 use crate::linearizability::model::Role;
 use crate::models::{Register, RegisterOp};
@@ -187,8 +191,10 @@ where
     let mut breadth = BreadthFirstSearch::<u128>::new(&problem, &space, true);
     let mut wide = BreadthFirstSearch::<WideSlotSet>::new(&problem, &space, false);
 
+    let mut call_order = CallOrderSearch::new(&problem, &space, true);
     let mut all_stuck = Vec::new();
-    let searches: [(&str, &mut dyn IncrementalSearch); 3] = [
+    let searches: [(&str, &mut dyn IncrementalSearch); 4] = [
+        ("call order", &mut call_order),
         ("depth", &mut depth),
         ("breadth", &mut breadth),
         ("wide", &mut wide),
@@ -270,8 +276,8 @@ fn concurrent_reads(count: u32, last: u8) -> Vec<TimedOp<RegisterOp<u8>>> {
 }
 
 #[test]
-fn supports_up_to_2048_pending_ops() {
-    for count in [1, 64, 65, 128, 129, 2_047, 2_048] {
+fn supports_any_number_of_pending_ops() {
+    for count in [1, 64, 65, 128, 129, 2_048, 2_049] {
         let valid_ops = concurrent_reads(count, 0);
         let result = search(&REGISTER, &valid_ops, &Budget::DEFAULT, true);
         let SearchResult::Linearizable(order) = result else {
@@ -283,21 +289,6 @@ fn supports_up_to_2048_pending_ops() {
         let result = search(&REGISTER, &invalid_ops, &Budget::DEFAULT, false);
         assert_eq!(result, SearchResult::NotLinearizable { op: count - 1 });
     }
-
-    let undecided = SearchResult::Undecided(SearchProgress {
-        position: 0,
-        explored_events: 0,
-        total_events: 2 * 2_049,
-        hotspot: None,
-        exhausted: Exhausted::PendingOps,
-    });
-    let result = search(
-        &REGISTER,
-        &concurrent_reads(2_049, 0),
-        &Budget::DEFAULT,
-        false,
-    );
-    assert_eq!(result, undecided);
 }
 
 fn sequential_writes(count: u32) -> Vec<TimedOp<RegisterOp<u8>>> {

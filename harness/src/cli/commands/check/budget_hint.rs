@@ -23,11 +23,6 @@ pub(super) fn suggest_limit(args: &CheckArgs, undecided: &UndecidedObject) -> St
             let limit = (args.memory_limit as u64).max(1);
             ("--memory-limit", limit, limit.saturating_mul(8).max(1024))
         }
-        Exhausted::PendingOps => {
-            return "More time or memory will not help. Record a history with fewer concurrent \
-                 clients."
-                .to_owned();
-        }
     };
 
     let explored = undecided.explored_events as u64;
