@@ -41,6 +41,8 @@ pub enum EventError {
     /// The completion has a different function than its invocation. Holds the line of the
     /// invocation.
     FunctionMismatch(u32),
+    /// The completion has a different key than its invocation. Holds the line of the invocation.
+    KeyMismatch(u32),
     /// The event position does not fit in a `u32`.
     TooManyEvents,
     /// The history has more than 65,536 distinct function names.
@@ -106,7 +108,9 @@ impl HistoryBuilder {
             (_, Some(pending)) => self.finish_op(event, process, pending)?,
         }
 
-        self.history.has_untimed_events |= event.time_ns.is_none();
+        self.history
+            .times
+            .push(event.line, process, event.kind, event.time_ns);
         self.position += 1;
         Ok(())
     }
@@ -127,6 +131,7 @@ impl HistoryBuilder {
 
     /// Records a nemesis event at the current position.
     pub fn push_nemesis(&mut self, function: &str, time_ns: Option<u64>) {
+        self.history.times.has_jepsen_fields = true;
         self.history.faults.record(function, self.position, time_ns);
     }
 
@@ -177,6 +182,9 @@ impl HistoryBuilder {
         let invocation = self.op(pending);
         if self.history.function_name(invocation) != event.function {
             return Err(EventError::FunctionMismatch(invocation.call_line));
+        }
+        if event.key != invocation.key && event.key != Val::NULL && invocation.key != Val::NULL {
+            return Err(EventError::KeyMismatch(invocation.call_line));
         }
 
         let op = &mut self.history.ops[pending as usize];
@@ -275,6 +283,11 @@ impl std::fmt::Display for EventError {
             Self::FunctionMismatch(line) => write!(
                 f,
                 "This completion has a different `f` than its invocation (op {line}). The two \
+                 must match."
+            ),
+            Self::KeyMismatch(line) => write!(
+                f,
+                "This completion has a different `key` than its invocation (op {line}). The two \
                  must match."
             ),
             Self::TooManyEvents => f.write_str("The history has more than 4 billion events."),

@@ -5,7 +5,7 @@
 //! ```
 //!
 //! Validation checks that a process has at most one pending operation, and that a completion has
-//! the same function as its invocation. Events are assumed to be in real-time order. An invocation
+//! the same function as its invocation. [`TimeOrder`] says what orders the events. An invocation
 //! without a completion is indeterminate. Nemesis events are not paired and only record when faults
 //! were active.
 //!
@@ -30,6 +30,9 @@ mod operation;
 mod origin;
 mod surrogates;
 mod time_order;
+mod time_sort;
+#[cfg(test)]
+mod time_tests;
 mod timed_op;
 mod value;
 
@@ -87,8 +90,8 @@ pub struct History {
     /// For each operation, the node that it was sent to and whether it is a final read. Trailing
     /// entries that have the default value may be omitted, so this can be shorter than `ops`.
     pub(crate) origins: Vec<Origin>,
-    /// Whether some event has no time.
-    pub(crate) has_untimed_events: bool,
+    /// The relation between the times of the events and their order in the input.
+    pub(crate) times: time_order::TimeTracker,
     /// Whether the input lists only completions, so that the real-time order is unknown.
     pub(crate) has_only_completions: bool,
 }
@@ -137,6 +140,12 @@ impl History {
         &self.ops
     }
 
+    /// Returns whether the input shows which operations were concurrent.
+    #[must_use]
+    pub fn has_real_time_order(&self) -> bool {
+        !self.has_only_completions
+    }
+
     /// Returns the function name of an operation.
     #[must_use]
     pub fn function_name(&self, op: &Op) -> &str {
@@ -179,10 +188,20 @@ impl History {
     /// at that point become indeterminate.
     #[must_use]
     pub fn prefix(&self, line: u32) -> Self {
-        let is_invoked = |op: &u32| self.ops[*op as usize].call_line < line;
-        let mut prefix = self.subhistory((0..self.ops.len() as u32).filter(is_invoked));
+        self.cut(|op| op.call_line < line, |op| op.ret_line < line)
+    }
+
+    /// Like [`Self::prefix`], for a position in real-time order.
+    #[must_use]
+    pub fn prefix_by_position(&self, position: u32) -> Self {
+        self.cut(|op| op.call < position, |op| op.ret < position)
+    }
+
+    fn cut(&self, is_invoked: impl Fn(&Op) -> bool, is_complete: impl Fn(&Op) -> bool) -> Self {
+        let indices = (0..self.ops.len() as u32).filter(|&op| is_invoked(&self.ops[op as usize]));
+        let mut prefix = self.subhistory(indices);
         for op in &mut prefix.ops {
-            if op.ret_line >= line {
+            if !is_complete(op) {
                 op.response = Val::NULL;
                 op.outcome = EventKind::Info;
                 op.ret = NEVER;
@@ -209,7 +228,7 @@ impl History {
             faults: self.faults.clone(),
             numbering: self.numbering.clone(),
             partial_results: self.partial_results.clone(),
-            has_untimed_events: self.has_untimed_events,
+            times: self.times,
             has_only_completions: self.has_only_completions,
             ..Self::default()
         };

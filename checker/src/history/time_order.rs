@@ -1,168 +1,179 @@
-//! Repairs a history whose events are not in real-time order, such as the concatenated logs of
-//! several clients.
+//! Decides whether the times or the lines of a file give the order of its events.
+//!
+//! Times are right in whatever order a program writes its log, so they take precedence. Jepsen's
+//! histories are the exception. Its workers read the clock before they append to the history, so
+//! times often run backwards a little, and its checkers use only the order.
 
-use super::{Endpoint, History, KeyIndex, PendingCount};
+use super::{EventKind, History, Op, ReadError};
 
-/// The relation between the order of the events and their times.
+/// The source of the real-time order of a history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TimeOrder {
-    /// The times do not contradict the order.
+    /// The events have no times, or the times agree with the lines.
     Consistent,
-    /// An operation is listed after another one's completion, but by its times it completed before
-    /// that one started. Holds the line of its invocation.
-    Contradictory(u32),
+    /// The times, because each line has a whole operation.
+    Intervals,
+    /// The times, which disagree with the position of this line.
+    Times(u32),
+    /// The lines, as in Jepsen, although the time of this one disagrees.
+    Jepsen(u32),
+    /// The lines, because this one has no time.
+    MissingTime(u32),
+    /// The lines, because all times are equal.
+    EqualTimes,
 }
 
-/// An invocation or a completion. The derived order is that of the sorted history.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct TimedEvent {
-    time_ns: u64,
-    /// Whether the event follows the other invocations of the same instant. This holds for a
-    /// completion, and for an invocation at the instant of its process's previous completion.
-    is_late: bool,
-    op_index: usize,
-    endpoint: Endpoint,
+impl TimeOrder {
+    /// Returns whether the order of the lines must not be used.
+    #[must_use]
+    pub fn needs_sorting(self) -> bool {
+        matches!(self, Self::Intervals | Self::Times(_))
+    }
+}
+
+/// Compares the times of the events with their order, while a history is being built.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct TimeTracker {
+    first_ns: Option<u64>,
+    has_distinct_times: bool,
+    latest_call_ns: u64,
+    latest_return_ns: Option<u64>,
+    /// The process that returned at `latest_return_ns`, or `None` if several did.
+    latest_returner: Option<u32>,
+    /// The first line without a time.
+    untimed_line: Option<u32>,
+    /// The first invocation that is earlier than a completion above it, or the reverse.
+    inverted_line: Option<u32>,
+    /// The first invocation at the instant of another process's completion above it.
+    tied_line: Option<u32>,
+    pub(super) has_intervals: bool,
+    /// Whether an event has an `index`, or comes from the nemesis.
+    pub(super) has_jepsen_fields: bool,
+}
+
+impl TimeTracker {
+    /// Records the next event.
+    #[inline]
+    pub(super) fn push(&mut self, line: u32, process: u32, kind: EventKind, time_ns: Option<u64>) {
+        // An indeterminate operation has no end.
+        if kind == EventKind::Info {
+            return;
+        }
+        let Some(time_ns) = time_ns else {
+            self.untimed_line.get_or_insert(line);
+            return;
+        };
+        self.has_distinct_times |= *self.first_ns.get_or_insert(time_ns) != time_ns;
+
+        let is_tied =
+            self.latest_return_ns == Some(time_ns) && self.latest_returner != Some(process);
+        if kind == EventKind::Invoke {
+            self.latest_call_ns = self.latest_call_ns.max(time_ns);
+            if Some(time_ns) < self.latest_return_ns {
+                self.inverted_line.get_or_insert(line);
+            } else if is_tied {
+                self.tied_line.get_or_insert(line);
+            }
+            return;
+        }
+
+        if time_ns < self.latest_call_ns {
+            self.inverted_line.get_or_insert(line);
+        }
+        if Some(time_ns) > self.latest_return_ns {
+            self.latest_return_ns = Some(time_ns);
+            self.latest_returner = Some(process);
+        } else if is_tied {
+            self.latest_returner = None;
+        }
+    }
 }
 
 impl History {
-    /// Compares the order of the events with their times, in `O(n)` for n operations.
-    ///
-    /// Small inversions are not contradictions. Jepsen's workers take the time before they append
-    /// to the history, so its times often run backwards. The result is `Consistent` if some times
-    /// are missing or run backwards within one process, because such times cannot order anything.
+    /// Returns the source of the real-time order, in at most `O(n)` for n operations.
     #[must_use]
     pub fn time_order(&self) -> TimeOrder {
-        if self.has_untimed_events || self.has_only_completions {
+        let times = &self.times;
+        if times.has_intervals {
+            return TimeOrder::Intervals;
+        }
+        if times.first_ns.is_none() || self.has_only_completions {
             return TimeOrder::Consistent;
         }
+        if let Some(line) = times.untimed_line {
+            return TimeOrder::MissingTime(line);
+        }
+        if !times.has_distinct_times {
+            return TimeOrder::EqualTimes;
+        }
 
-        let mut last_times = vec![0; self.processes.len()];
+        match (times.inverted_line, times.tied_line) {
+            (Some(line), _) if self.looks_like_jepsen() => TimeOrder::Jepsen(line),
+            (Some(line), _) => TimeOrder::Times(line),
+            (None, Some(line)) if !times.has_jepsen_fields => TimeOrder::Times(line),
+            (None, _) => TimeOrder::Consistent,
+        }
+    }
+
+    /// Returns whether the events are numbered, and were logged when they happened. In a log that is
+    /// written later, no operations interleave, or some are listed in the opposite order.
+    fn looks_like_jepsen(&self) -> bool {
+        if !self.times.has_jepsen_fields {
+            return false;
+        }
+
+        let mut is_interleaved = false;
         // The operation that started last in time.
-        let mut latest_index = 0;
-        let mut order = TimeOrder::Consistent;
-        for (index, op) in self.ops.iter().enumerate() {
-            let last_time = &mut last_times[op.process as usize];
-            if op.call_ns < *last_time || op.ret_ns < op.call_ns {
-                return TimeOrder::Consistent;
+        let mut latest: Option<&Op> = None;
+        for op in self.ops.iter().filter(|op| !op.is_indeterminate()) {
+            is_interleaved |= op.ret > op.call + 1;
+            if latest.is_some_and(|latest| latest.ret < op.call && op.ret_ns < latest.call_ns) {
+                return false;
             }
-            *last_time = op.ret_ns;
-            if op.is_indeterminate() {
-                continue;
-            }
-
-            let latest = &self.ops[latest_index];
-            let is_contradiction = latest.ret < op.call && op.ret_ns < latest.call_ns;
-            if is_contradiction && order == TimeOrder::Consistent {
-                order = TimeOrder::Contradictory(op.call_line);
-            }
-            if latest.is_indeterminate() || op.call_ns > latest.call_ns {
-                latest_index = index;
+            if latest.is_none_or(|latest| op.call_ns > latest.call_ns) {
+                latest = Some(op);
             }
         }
-        order
+        is_interleaved
     }
 
-    /// Sorts the events by time, and numbers them in that order instead of by their lines.
-    /// Operations of different processes that meet at one instant count as concurrent.
-    pub fn sort_by_time(&mut self) {
-        let events = self.events_by_time();
-        let old_numbering = std::mem::take(&mut self.numbering);
-        let mut order = Vec::with_capacity(self.ops.len());
-        for (position, event) in (0..).zip(&events) {
-            let op = &mut self.ops[event.op_index];
-            let old_position = match event.endpoint {
-                Endpoint::Call => op.call,
-                Endpoint::Return => op.ret,
-            };
-            if let Some(number) = old_numbering.get(old_position) {
-                self.numbering.push(position, number);
+    /// Verifies that every operation has times, and that each process runs one at a time.
+    pub(super) fn validate_times(&self) -> Result<(), ReadError> {
+        let error = |line, message| ReadError {
+            line,
+            column: None,
+            excerpt: String::new(),
+            message,
+        };
+        if let Some(line) = self.times.untimed_line {
+            let message = "This event has no `time`, so it cannot be ordered among the operations \
+                           with `start` and `end`.";
+            return Err(error(line, message.to_owned()));
+        }
+
+        let mut previous_ops: Vec<Option<&Op>> = vec![None; self.processes.len()];
+        for op in self.ops.iter().filter(|op| !op.is_indeterminate()) {
+            if op.ret_ns < op.call_ns {
+                let message = format!(
+                    "This operation ends at {}, expected a time after its start at {}. Use a \
+                     monotonic clock.",
+                    op.ret_ns, op.call_ns
+                );
+                return Err(error(op.ret_line, message));
             }
 
-            match event.endpoint {
-                Endpoint::Call => {
-                    op.call = position;
-                    op.call_line = position + 1;
-                    order.push(event.op_index as u32);
-                }
-                Endpoint::Return => {
-                    if !op.is_indeterminate() {
-                        op.ret = position;
-                    }
-                    op.ret_line = position + 1;
-                }
+            let previous_op = previous_ops[op.process as usize].replace(op);
+            if let Some(previous) = previous_op
+                && op.call_ns < previous.ret_ns
+            {
+                let message = format!(
+                    "This operation starts at {}, but op {} of the same client ends at {}. Use a \
+                     monotonic clock, and a separate client for each thread.",
+                    op.call_ns, previous.call_line, previous.ret_ns
+                );
+                return Err(error(op.call_line, message));
             }
         }
-
-        self.origins = order.iter().map(|&op| self.origin(op)).collect();
-        self.ops = order.iter().map(|&op| self.ops[op as usize]).collect();
-        self.keys = KeyIndex::from_keys(self.ops.iter().map(|op| op.key));
-        self.pending = PendingCount::from_ops(&self.ops);
-        let position_at = |time_ns| events.partition_point(|event| event.time_ns < time_ns) as u32;
-        self.faults.reposition(position_at);
-    }
-
-    /// Returns all invocations and completions, sorted by time.
-    fn events_by_time(&self) -> Vec<TimedEvent> {
-        let mut last_times = vec![None; self.processes.len()];
-        let mut events = Vec::with_capacity(2 * self.ops.len());
-        for (op_index, op) in self.ops.iter().enumerate() {
-            let last_time = last_times[op.process as usize].replace(op.ret_ns);
-            events.push(TimedEvent {
-                time_ns: op.call_ns,
-                is_late: last_time == Some(op.call_ns),
-                op_index,
-                endpoint: Endpoint::Call,
-            });
-            if op.ret_line > 0 {
-                events.push(TimedEvent {
-                    time_ns: op.ret_ns,
-                    is_late: true,
-                    op_index,
-                    endpoint: Endpoint::Return,
-                });
-            }
-        }
-        events.sort_unstable();
-        events
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::history::read_edn;
-
-    /// Reads a history that lists the given (process, start, end) one after the other.
-    fn history(ops: &[(u8, u8, u8)]) -> History {
-        let mut text = String::new();
-        for (process, start, end) in ops {
-            text += &format!(
-                "{{:process {process} :type :invoke :f :read :time {start}}}\n\
-                 {{:process {process} :type :ok :f :read :time {end}}}\n"
-            );
-        }
-        let (history, _) = read_edn(text.as_bytes());
-        history
-    }
-
-    #[test]
-    fn concatenated_logs_are_merged() {
-        let mut history = history(&[(0, 1, 2), (0, 5, 6), (0, 6, 8), (1, 3, 4), (1, 8, 9)]);
-        assert_eq!(history.time_order(), TimeOrder::Contradictory(7));
-        history.sort_by_time();
-        let ops: Vec<_> = history
-            .ops
-            .iter()
-            .map(|op| (op.process, op.call, op.ret))
-            .collect();
-        assert_eq!(ops, [(0, 0, 1), (1, 2, 3), (0, 4, 5), (0, 6, 8), (1, 7, 9)]);
-        assert_eq!(history.time_order(), TimeOrder::Consistent);
-    }
-
-    #[test]
-    fn jitter_and_unusable_times_keep_the_order() {
-        for ops in [[(0, 2, 5), (1, 1, 6)], [(0, 5, 6), (0, 1, 2)]] {
-            assert_eq!(history(&ops).time_order(), TimeOrder::Consistent);
-        }
+        Ok(())
     }
 }

@@ -29,7 +29,7 @@ array-on-one-line.json --model register | 3 | no read succeeded
 clojure-forms.edn --model register | 0 | is linearizable
 keys-without-flag.edn --model register | 0 | Detected [key value] tuples
 keys-without-flag.edn --model register --independent=false | 1 | FAIL
-logs-one-after-another.jsonl --model register | 1 | `time` runs backwards at line 5
+logs-one-after-another.jsonl --model register | 1 | at line 5, so the times were used
 logs-one-after-another.jsonl --model register --ignore-time | 0 | is linearizable
 txn-write-cycle.jsonl --model list-append --level read-uncommitted | 1 | Write cycle (G0)
 write-skew.jsonl --model list-append --level serializable | 1 | Write skew (G2-item)
@@ -57,7 +57,7 @@ no-read-succeeds.edn | 3 | no read succeeded
 no-write-commits.edn | 3 | no update succeeded
 no-reads.jsonl | 3 | no read succeeded
 empty-bank.jsonl | 3 | no read returned an account
-logs-one-after-another.jsonl --model register --stop-on-violation | 1 | `time` runs backwards
+logs-one-after-another.jsonl --model register --stop-on-violation | 1 | the times were used
 queue-at-least-once.edn --model total-queue --stop-on-violation | 2 | does not apply
 consistent-view-undecided.edn --level consistent-view | 0 | satisfies consistent-view
 text-lost-append.edn --model text | 1 | \"l.\" is missing

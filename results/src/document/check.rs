@@ -100,6 +100,10 @@ pub struct WitnessOp {
     /// The line of the completion. Absent if the operation is indeterminate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub end_line: Option<u32>,
+    /// The positions of the invocation and the completion in real-time order, which can differ from
+    /// the order of the lines. Empty if the history does not reveal that order.
+    #[serde(skip)]
+    pub positions: std::ops::Range<u32>,
     /// The `index` fields of the invocation and of the completion, if the file has them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub indices: Vec<i64>,

@@ -89,7 +89,9 @@ pub(crate) struct Fault {
 pub struct Op {
     /// The 1-based history line of the invocation.
     pub line: u64,
-    /// The history line and the type of the completion, if there is one.
+    /// The position of the invocation among the events, in real-time order.
+    pub position: u64,
+    /// The position and the type of the completion, if there is one.
     pub end: Option<(u64, EventKind)>,
     /// The time of the invocation, in nanoseconds since the start of the run.
     pub start_ns: u64,

@@ -331,6 +331,7 @@ impl Trace {
 fn start_op(line: RawOpLine<'_>) -> Op {
     Op {
         line: line.index + 1,
+        position: line.index,
         start_ns: line.time,
         end_ns: line.time,
         request: line.message,
@@ -344,7 +345,7 @@ fn start_op(line: RawOpLine<'_>) -> Op {
 
 /// Adds the completion in `line` to a pending operation.
 fn complete_op(op: &mut Op, line: &RawOpLine<'_>) {
-    op.end = Some((line.index + 1, line.kind));
+    op.end = Some((line.index, line.kind));
     op.end_ns = line.time;
     op.response = line.message;
     op.result = abbreviate_value(line.value);

@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use super::edn_lexer::{Lexeme, Lexer, Result, SyntaxError, UNMATCHED};
 use super::edn_value::{MISSING_VALUE, decode_utf8};
 use super::event::{NEMESIS, ParsedEvent};
+use super::interval::IntervalFields;
 use super::tokens::{FieldValue, Tokens};
 use crate::history::{EventKind, Val};
 
@@ -21,19 +22,15 @@ pub(super) fn parse_event<'a>(
 ) -> Result<ParsedEvent<'a>> {
     let mut event = ParsedEvent::default();
     let mut kind = None;
+    let start = lexer.offset;
+    let mut has_start = false;
     loop {
         if parse_common_field(lexer, &mut event, &mut kind) {
             continue;
         }
 
-        let name = match lexer.next()? {
-            Lexeme::Close(b'}') => break,
-            Lexeme::Atom(name) => name,
-            other => {
-                // No field that the checker uses has a string or a collection as its key.
-                lexer.skip_rest(other)?;
-                b""
-            }
+        let Some(name) = parse_field_name(lexer)? else {
+            break;
         };
         let value_start = lexer.offset;
         match (name, lexer.next()?) {
@@ -63,17 +60,70 @@ pub(super) fn parse_event<'a>(
                 lexer.skip_rest(first)?;
                 event.error = Some(&lexer.input[value_start..lexer.offset]);
             }
-            (_, first) => lexer.skip_rest(first)?,
+            (_, first) => {
+                has_start |= matches!(name, b":start" | b":call");
+                lexer.skip_rest(first)?;
+            }
         }
+    }
+
+    if has_start {
+        event.interval = parse_interval(lexer.input, start, kind, tokens)
+            .ok()
+            .map(Box::new);
     }
 
     // Only the events of clients need a type.
     match (kind, event.process) {
         (Some(kind), _) => event.kind = kind,
         (None, Some(FieldValue::Json(NEMESIS) | FieldValue::Inline(Val::NULL))) => {}
+        (None, _) if event.interval.is_some() => {}
         (None, _) => return Err(BAD_TYPE),
     }
     Ok(event)
+}
+
+/// Parses the map at `offset` again, for the fields of a whole operation.
+#[cold]
+fn parse_interval<'a>(
+    input: &'a [u8],
+    offset: usize,
+    outcome: Option<EventKind>,
+    tokens: &mut Tokens<'a>,
+) -> Result<IntervalFields<'a>> {
+    let mut lexer = Lexer { input, offset };
+    let mut fields = IntervalFields {
+        outcome,
+        ..IntervalFields::default()
+    };
+    while let Some(name) = parse_field_name(&mut lexer)? {
+        match (name, lexer.next()?) {
+            (b":client", first) => fields.client = Some(lexer.value(first, tokens)?),
+            (b":function", Lexeme::Atom(text) | Lexeme::Text(text)) => {
+                fields.function = Some(decode_utf8(text)?.trim_start_matches(':'));
+            }
+            (b":input", first) => fields.input = Some(lexer.value(first, tokens)?),
+            (b":output" | b":result", first) => fields.output = Some(lexer.value(first, tokens)?),
+            (b":start" | b":call", first) => fields.start = Some(lexer.value(first, tokens)?),
+            (b":end" | b":return", first) => fields.end = Some(lexer.value(first, tokens)?),
+            (_, first) => lexer.skip_rest(first)?,
+        }
+    }
+    Ok(fields)
+}
+
+/// Parses the next key of a map, or returns `None` at its end.
+#[inline(always)]
+fn parse_field_name<'a>(lexer: &mut Lexer<'a>) -> Result<Option<&'a [u8]>> {
+    match lexer.next()? {
+        Lexeme::Close(b'}') => Ok(None),
+        Lexeme::Atom(name) => Ok(Some(name)),
+        other => {
+            // No field that the checker uses has a string or a collection as its key.
+            lexer.skip_rest(other)?;
+            Ok(Some(b""))
+        }
+    }
 }
 
 /// Parses the next field if it is one that every event has, in the form that Jepsen prints. This

@@ -54,7 +54,8 @@ pub(super) fn explain_line_error(text: &[u8], error: &Error) -> Box<LineError> {
     let message = if error.is_data() && cause != TOO_DEEP {
         format!(
             "{cause}. An event needs the fields `process` (a number or a name), `type` (invoke, \
-             ok, fail or info), `f` and `value`, and may have `key` and `time`."
+             ok, fail or info), `f` and `value`, and may have `key` and `time`. A whole \
+             operation needs `client`, `f`, `input`, `output`, `start` and `end`."
         )
     } else if let Some(hint) = syntax_hint(&String::from_utf8_lossy(text), cause) {
         hint.to_owned()

@@ -3,12 +3,14 @@
 use std::borrow::Cow;
 
 use super::error::{LineError, explain_value_error};
+use super::interval::IntervalFields;
 use super::tokens::{FieldValue, Tokens};
 use crate::history::origin::{is_dequeue, means_empty};
 use crate::history::{Event, EventKind, HistoryBuilder, MicroOp, Origin, Val};
 use crate::interface::TXN_NAME;
 
 /// A parsed event whose values are not interned yet.
+#[derive(Clone)]
 pub(super) struct ParsedEvent<'a> {
     pub(super) process: Option<FieldValue<'a>>,
     pub(super) kind: EventKind,
@@ -23,6 +25,8 @@ pub(super) struct ParsedEvent<'a> {
     pub(super) commit_ts: FieldValue<'a>,
     /// The source text of the `error` field.
     pub(super) error: Option<&'a [u8]>,
+    /// The further fields of a line that has a `start`.
+    pub(super) interval: Option<Box<IntervalFields<'a>>>,
 }
 
 impl Default for ParsedEvent<'_> {
@@ -39,6 +43,7 @@ impl Default for ParsedEvent<'_> {
             is_final: false,
             commit_ts: FieldValue::NULL,
             error: None,
+            interval: None,
         }
     }
 }
@@ -93,6 +98,12 @@ impl EventSink {
                 .map_err(|error| explain_value_error(text, &error))
         };
         let process = intern(self, event.process.unwrap_or(FieldValue::NULL))?;
+        if let Some(interval) = &event.interval
+            && event.kind != EventKind::Invoke
+            && self.builder.pending_op(process).is_none()
+        {
+            return self.push_interval(event, interval, tokens, line, text);
+        }
         if process == Val::NULL && event.process.is_some() {
             if event.kind == EventKind::Info {
                 return Ok(());
@@ -121,6 +132,7 @@ impl EventSink {
             is_unavailable: event.is_unavailable(),
         };
         if let Some(index) = event.index {
+            self.builder.history.times.has_jepsen_fields = true;
             let position = self.builder.position;
             self.builder.history.numbering.push(position, index);
         }
@@ -138,6 +150,24 @@ impl EventSink {
         self.builder
             .push(&interned_event)
             .map_err(|error| LineError::new(text, error.to_string()))
+    }
+
+    /// Adds both events of a line that holds a whole operation.
+    #[inline(never)]
+    fn push_interval<'a>(
+        &mut self,
+        event: &ParsedEvent<'a>,
+        interval: &IntervalFields<'a>,
+        tokens: &Tokens<'_>,
+        line: u32,
+        text: &[u8],
+    ) -> Result<(), Box<LineError>> {
+        let [invocation, completion] = interval
+            .to_events(event)
+            .map_err(|error| LineError::new(text, error.to_string()))?;
+        self.builder.history.times.has_intervals = true;
+        self.push(&invocation, tokens, line, text)?;
+        self.push(&completion, tokens, line, text)
     }
 
     /// Stores the value of the event compactly, if it is a transaction.

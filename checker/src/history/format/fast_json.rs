@@ -84,6 +84,7 @@ pub(super) fn parse_line_fast<'a>(
         is_final: fields.is_final.unwrap_or(false),
         commit_ts: FieldValue::NULL,
         error: None,
+        interval: None,
     })
 }
 
@@ -174,8 +175,10 @@ impl<'a> Cursor<'a> {
     #[inline(always)]
     fn skip_field(&mut self, tokens: &mut Tokens<'a>) -> Option<()> {
         let name = self.parse_string()?;
-        let may_be_used = matches!(name, "final?" | "commit_ts" | "commit-ts" | "commitTs")
-            || name.starts_with(|first: char| first.is_ascii_uppercase());
+        let may_be_used = matches!(
+            name,
+            "final?" | "commit_ts" | "commit-ts" | "commitTs" | "start" | "call"
+        ) || name.starts_with(|first: char| first.is_ascii_uppercase());
         if may_be_used {
             return None;
         }

@@ -2,11 +2,13 @@
 
 use std::borrow::Cow;
 
+use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 use serde_json::Error;
 use serde_json::value::RawValue;
 
 use super::event::ParsedEvent;
+use super::interval::IntervalFields;
 use super::tokens::FieldValue;
 use crate::history::event_kind::EventKind;
 
@@ -17,7 +19,7 @@ struct RawEvent<'a> {
     #[serde(borrow, default, deserialize_with = "present", alias = "Process")]
     process: Option<&'a RawValue>,
     #[serde(rename = "type", alias = "Type")]
-    kind: EventKind,
+    kind: Option<EventKind>,
     #[serde(borrow, alias = "F")]
     f: Option<Cow<'a, str>>,
     #[serde(borrow, default = "null", alias = "Key")]
@@ -49,6 +51,25 @@ struct RawEvent<'a> {
     index: Option<&'a RawValue>,
     #[serde(borrow, alias = "Error")]
     error: Option<&'a RawValue>,
+    #[serde(borrow, alias = "Client", alias = "client_id", alias = "ClientId")]
+    client: Option<&'a RawValue>,
+    #[serde(borrow, alias = "Function")]
+    function: Option<&'a RawValue>,
+    #[serde(borrow, default, deserialize_with = "present", alias = "Input")]
+    input: Option<&'a RawValue>,
+    #[serde(
+        borrow,
+        default,
+        deserialize_with = "present",
+        alias = "Output",
+        alias = "result",
+        alias = "Result"
+    )]
+    output: Option<&'a RawValue>,
+    #[serde(borrow, alias = "Start", alias = "call", alias = "Call")]
+    start: Option<&'a RawValue>,
+    #[serde(borrow, alias = "End", alias = "return", alias = "Return")]
+    end: Option<&'a RawValue>,
 }
 
 /// Deserializes a field that is present, even if it is null.
@@ -61,11 +82,31 @@ fn null<'a>() -> &'a RawValue {
     RawValue::NULL
 }
 
+impl<'a> RawEvent<'a> {
+    /// Returns the fields of a whole operation, if the line has a start.
+    fn interval(&self) -> Option<Box<IntervalFields<'a>>> {
+        let to_field = |raw: &'a RawValue| FieldValue::Json(raw.get());
+        let start = self.start?;
+        Some(Box::new(IntervalFields {
+            client: self.client.map(to_field),
+            function: self
+                .function
+                .and_then(|name| serde_json::from_str(name.get()).ok()),
+            input: self.input.map(to_field),
+            output: self.output.map(to_field),
+            start: Some(to_field(start)),
+            end: self.end.map(to_field),
+            outcome: self.kind,
+        }))
+    }
+}
+
 impl<'a> From<RawEvent<'a>> for ParsedEvent<'a> {
     fn from(raw: RawEvent<'a>) -> Self {
         Self {
             process: raw.process.map(|process| FieldValue::Json(process.get())),
-            kind: raw.kind,
+            kind: raw.kind.unwrap_or(EventKind::Info),
+            interval: raw.interval(),
             f: raw.f,
             key: FieldValue::Json(raw.key.get()),
             value: FieldValue::Json(raw.value.get()),
@@ -89,5 +130,8 @@ pub(super) fn parse_line<'a>(
         Some(text) => serde_json::from_str(text)?,
         None => serde_json::from_slice(bytes)?,
     };
+    if line.kind.is_none() && line.start.is_none() {
+        return Err(Error::missing_field("type"));
+    }
     Ok(line.into())
 }

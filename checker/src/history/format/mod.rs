@@ -15,6 +15,7 @@ mod error;
 mod event;
 mod fast_json;
 pub(super) mod form_reader;
+mod interval;
 mod json_event;
 pub(super) mod json_lines;
 #[cfg(test)]

@@ -35,17 +35,25 @@ impl std::error::Error for HistoryError {}
 
 /// Reads a history in JSON Lines, as a JSON array, or in Jepsen's EDN, in linear time.
 ///
+/// If the times of the events disagree with their order, they are sorted in `O(n log n)`. The
+/// numbered events of a Jepsen test keep their order.
+///
 /// # Errors
 ///
 /// Fails on an I/O error, a syntax error, or an event that contradicts earlier ones.
 pub fn read_history(input: impl io::Read + Send) -> Result<History, HistoryError> {
-    match read(input).map_err(HistoryError::Io)? {
-        (history, None) => Ok(history),
-        (prefix, Some(error)) => Err(HistoryError::Malformed(error, Box::new(prefix))),
+    let (mut history, mut error) = read(input).map_err(HistoryError::Io)?;
+    if error.is_none() && history.time_order().needs_sorting() {
+        error = history.sort_by_time().err();
+    }
+    match error {
+        None => Ok(history),
+        Some(error) => Err(HistoryError::Malformed(error, Box::new(history))),
     }
 }
 
-/// Like [`read_history`], for callers that continue after malformed input.
+/// Like [`read_history`], for callers that continue after malformed input. The caller must
+/// consult [`History::time_order`].
 ///
 /// The next block is read while the current one is parsed.
 ///

@@ -4,6 +4,7 @@
 //! it. The checker's order for the history before that completion is a partial linearization, like
 //! those that Porcupine visualizes.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use checker::history::{Op, Val};
@@ -133,6 +134,7 @@ fn find_ops(history: &History, predicate: impl Fn(&Op) -> bool) -> Vec<u32> {
 /// Sets the position of each operation in `trace` within the linearization of its key. Linearizes
 /// at most `MAX_KEYS` keys, starting with those that have anomalies.
 pub(super) fn annotate(trace: &mut Trace, history: &History, model: &Linearizer) {
+    let index_by_line: BTreeMap<u64, usize> = trace.ops.iter().map(|op| op.line).zip(0..).collect();
     for key in select_keys(trace, history.ops()) {
         let indices = find_ops(history, |op| op.key == key);
         if indices.len() > MAX_OPS {
@@ -145,7 +147,7 @@ pub(super) fn annotate(trace: &mut Trace, history: &History, model: &Linearizer)
 
         for point in points {
             let line = u64::from(point.line);
-            if let Ok(index) = trace.ops.binary_search_by_key(&line, |op| op.line) {
+            if let Some(&index) = index_by_line.get(&line) {
                 trace.ops[index].order = point.position;
                 trace.ops[index].state = escape_and_truncate_end(&point.state, MAX_STATE_CHARS);
             }
@@ -163,11 +165,12 @@ fn select_keys(trace: &Trace, ops: &[Op]) -> Vec<Val> {
     };
 
     for anomaly in &trace.anomalies {
-        for line_index in &anomaly.ops {
-            let line = line_index + 1;
-            if let Ok(index) = ops.binary_search_by_key(&line, |op| op.call_line.into()) {
-                add_key(ops[index].key);
-            }
+        if let Some(line_index) = anomaly.ops.first()
+            && let Some(op) = ops
+                .iter()
+                .find(|op| u64::from(op.call_line) == line_index + 1)
+        {
+            add_key(op.key);
         }
     }
 
@@ -180,7 +183,7 @@ fn select_keys(trace: &Trace, ops: &[Op]) -> Vec<Val> {
 /// Returns a point for each linearized operation, and for the first one that cannot be linearized.
 fn linearization_points(history: &History, model: &Linearizer) -> Option<Vec<LinearizationPoint>> {
     let rejected_op = first_rejected_op(history, model);
-    let prefix = history.prefix(rejected_op.map_or(u32::MAX, |op| op.ret_line));
+    let prefix = history.prefix_by_position(rejected_op.map_or(u32::MAX, |op| op.ret));
     let report = model.check(&prefix)?;
     if !report.undecided.is_empty() {
         return None;
@@ -215,18 +218,22 @@ fn linearization_points(history: &History, model: &Linearizer) -> Option<Vec<Lin
 
 /// Returns the first operation whose completion violates linearizability.
 fn first_rejected_op<'a>(history: &'a History, model: &Linearizer) -> Option<&'a Op> {
-    let is_invalid_before = |line: u32| {
+    let is_invalid_before = |position: u32| {
         model
-            .check(&history.prefix(line))
+            .check(&history.prefix_by_position(position))
             .is_some_and(|report| report.verdict() == Verdict::Invalid)
     };
     if !is_invalid_before(u32::MAX) {
         return None;
     }
 
-    let mut ops: Vec<&Op> = history.ops().iter().collect();
-    ops.sort_unstable_by_key(|op| (op.ret_line, op.call_line));
-    let valid_count = ops.partition_point(|op| !is_invalid_before(op.ret_line + 1));
+    let mut ops: Vec<&Op> = history
+        .ops()
+        .iter()
+        .filter(|op| !op.is_indeterminate())
+        .collect();
+    ops.sort_unstable_by_key(|op| op.ret);
+    let valid_count = ops.partition_point(|op| !is_invalid_before(op.ret + 1));
     ops.get(valid_count).copied()
 }
 

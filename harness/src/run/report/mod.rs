@@ -164,7 +164,8 @@ fn to_trace_op(history: &History, op: &checker::history::Op, keys: &[Val]) -> Op
     let show = |value| history.values.display_payload(value, keys);
     Op {
         line: op.call_line.into(),
-        end: (op.ret_line > 0).then_some((op.ret_line.into(), op.outcome)),
+        position: op.call.into(),
+        end: (op.ret_line > 0).then_some((op.ret.into(), op.outcome)),
         start_ns: op.call_ns,
         end_ns: op.ret_ns,
         process: show(history.processes[op.process as usize]),

@@ -137,7 +137,10 @@ fn to_columnar_json(trace: &Trace) -> Vec<u8> {
 
     let ops = &trace.ops;
     out.write_deltas("line", ops, |op| op.line);
-    out.write_deltas("endLine", ops, |op| op.end.map_or(0, |(line, _)| line));
+    out.write_deltas("call", ops, |op| op.position);
+    out.write_deltas("return", ops, |op| {
+        op.end.map_or(0, |(position, _)| position)
+    });
     out.write_plain("outcome", ops, |op| op.end.map(|(_, kind)| kind));
     out.write_deltas("begin", ops, |op| op.start_ns / 1000);
     out.write_plain("latency", ops, |op| {

@@ -129,8 +129,7 @@ fn render_violation(violation: &AnomalyView, style: Style) -> String {
     }
     text += &render_operations(violation, style);
 
-    // Without invocations, or with all events on one line, the lines say nothing about time.
-    if violation.ops.iter().any(|op| op.end_line == Some(op.line)) {
+    if violation.ops.iter().any(|op| op.positions.is_empty()) {
         return text;
     }
 

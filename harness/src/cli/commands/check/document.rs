@@ -209,6 +209,11 @@ fn convert_op(history: &History, index: u32, is_referenced: bool, keys: &[Val]) 
 
     WitnessOp {
         line: operation.call_line,
+        positions: if history.has_real_time_order() {
+            operation.call..operation.ret
+        } else {
+            0..0
+        },
         indices: [operation.call, operation.ret]
             .into_iter()
             .filter_map(|position| history.numbering.get(position))

@@ -18,7 +18,7 @@ pub(super) struct CheckLimits {
     pub(super) timeout: Option<Duration>,
     memory_bytes: usize,
     spent: Cell<Duration>,
-    output: Output,
+    pub(super) output: Output,
 }
 
 impl CheckLimits {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader};
 
 use checker::ModelKind;
+use checker::formatting::pluralize;
 use checker::history::{History, TimeOrder};
 use checker::report::Anomaly;
 use serde::de::IgnoredAny;
@@ -11,6 +12,8 @@ use serde::de::IgnoredAny;
 use super::args::CheckArgs;
 use super::{CheckLimits, bad_data_error, input, online};
 use crate::cli::FatalError;
+
+const IGNORE_TIME_HINT: &str = "Pass --ignore-time to use the order of the lines.";
 
 /// The position at which checking stopped before the end of the file, and the reason.
 pub(super) struct Truncation {
@@ -33,6 +36,8 @@ pub(super) struct LoadedHistory {
     pub(super) truncation: Option<Truncation>,
     /// The violation at which `--stop-on-violation` stopped reading.
     pub(super) violation: Option<Anomaly<u32>>,
+    /// Whether the lines are not in real-time order, so that a part of them proves nothing.
+    pub(super) is_sorted: bool,
     /// Sentences that say what was detected.
     pub(super) notes: Vec<String>,
 }
@@ -66,12 +71,13 @@ pub(super) fn load(
         history,
         truncation: error.map(|error| Truncation::new(error.line, &error)),
         violation: outcome.violation,
+        is_sorted: false,
         notes,
     };
 
     if loaded.violation.is_none() {
         loaded.split_tuples(args);
-        loaded.restore_time_order(args);
+        loaded.restore_time_order(args)?;
     }
     if loaded.history.ops().is_empty() {
         let reason = match loaded.truncation {
@@ -93,20 +99,37 @@ fn describe_misnamed_fields(head: &[u8]) -> Vec<String> {
         }
     }
 
+    let has_field = |field: &str| {
+        names
+            .iter()
+            .any(|name| name.trim_end_matches('?').eq_ignore_ascii_case(field))
+    };
     let mut notes = Vec::new();
+    if !has_field("start") && !has_field("call") {
+        for field in ["result", "output"]
+            .into_iter()
+            .filter(|field| has_field(field))
+        {
+            notes.push(format!(
+                "The field {field:?} was ignored. The result of a completion is its \"value\"."
+            ));
+        }
+    }
+
     for (field, synonym) in [
         ("key", "k"),
         ("time", "ts"),
         ("final", "last"),
         ("value", "val"),
+        ("input", "in"),
+        ("output", "out"),
     ] {
-        let is_present = names
-            .iter()
-            .any(|name| name.trim_end_matches('?').eq_ignore_ascii_case(field));
         let similar_name = names
             .iter()
             .find(|name| *name == synonym || name.to_lowercase().contains(field));
-        if !is_present && let Some(name) = similar_name {
+        if !has_field(field)
+            && let Some(name) = similar_name
+        {
             notes.push(format!(
                 "The field {name:?} was ignored. Did you mean \"{field}\"?"
             ));
@@ -130,16 +153,57 @@ impl LoadedHistory {
         }
     }
 
-    fn restore_time_order(&mut self, args: &CheckArgs) {
-        if let TimeOrder::Contradictory(line) = self.history.time_order()
-            && !args.ignore_time
-        {
-            self.history.sort_by_time();
+    /// Sorts the events by time if their lines are not in real-time order, and says which was used.
+    fn restore_time_order(&mut self, args: &CheckArgs) -> Result<(), FatalError> {
+        let order = self.history.time_order();
+        if args.ignore_time {
+            if order == TimeOrder::Intervals {
+                return Err(FatalError::usage(
+                    "--ignore-time does not apply to operations with `start` and `end`",
+                ));
+            }
+            return Ok(());
+        }
+        self.notes.extend(describe_time_order(order));
+        if !order.needs_sorting() {
+            return Ok(());
+        }
+
+        if let Some(truncation) = &self.truncation {
+            return Err(bad_data_error(args, &truncation.reason));
+        }
+        let overlap_count = self.history.sort_by_time().map_err(|error| match order {
+            TimeOrder::Intervals => bad_data_error(args, error),
+            _ => bad_data_error(args, format!("{error} {IGNORE_TIME_HINT}")),
+        })?;
+        self.is_sorted = true;
+        if overlap_count > 0 {
             self.notes.push(format!(
-                "`time` runs backwards at line {line}, so the events were sorted by time. Op and \
-                 line numbers refer to that order. Pass --ignore-time to keep the order of the \
-                 file."
+                "The clock is too coarse to keep {} apart from the same client's previous one, \
+                 which can hide a violation.",
+                pluralize(overlap_count, "operation")
             ));
         }
+        Ok(())
     }
+}
+
+/// Says whether the times or the lines were used, if that can make a difference.
+fn describe_time_order(order: TimeOrder) -> Option<String> {
+    Some(match order {
+        TimeOrder::Consistent | TimeOrder::Intervals => return None,
+        TimeOrder::Times(line) => format!(
+            "`time` disagrees with the order of the lines at line {line}, so the times were used. \
+             {IGNORE_TIME_HINT}"
+        ),
+        TimeOrder::Jepsen(line) => format!(
+            "`time` runs backwards at line {line}. The order of the lines was used, as in Jepsen."
+        ),
+        TimeOrder::MissingTime(line) => {
+            format!("Line {line} has no `time`, so the order of the lines was used.")
+        }
+        TimeOrder::EqualTimes => {
+            "All times are equal, so the order of the lines was used.".to_owned()
+        }
+    })
 }

@@ -336,6 +336,7 @@ fn check_supported_prefix(
             limits.with_budget(|budget| guarantee.check(settings, &loaded.history, budget));
         let unsupported = match result {
             Ok(report) => return Ok(report),
+            Err(error) if loaded.is_sorted => return Err(bad_data_error(args, error)),
             Err(error) => error,
         };
 

@@ -12,7 +12,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use checker::history::{History, HistoryReader, ParsedHistory, ReadError};
+use checker::history::{History, HistoryReader, ParsedHistory, ReadError, TimeOrder};
 use checker::models::ModelKind;
 use checker::report::{Anomaly, Report, UnsupportedOp};
 
@@ -84,6 +84,8 @@ struct StreamChecker<'a> {
     /// The number of operations at the last check.
     checked_ops: usize,
     has_unchecked_input: bool,
+    /// Whether a later line may still explain an earlier one, so that only the end can be checked.
+    is_unordered: bool,
     next_idle_check: Instant,
     violation: Option<Anomaly<u32>>,
     unsupported_op: Option<UnsupportedOp>,
@@ -98,6 +100,7 @@ impl<'a> StreamChecker<'a> {
             reader: HistoryReader::default(),
             checked_ops: 0,
             has_unchecked_input: false,
+            is_unordered: false,
             next_idle_check: Instant::now(),
             violation: None,
             unsupported_op: None,
@@ -140,6 +143,19 @@ impl<'a> StreamChecker<'a> {
         };
         let settings = build_settings(self.args, values)?;
         let history = self.reader.history().expect("the format is known");
+
+        if self.is_unordered {
+            return Ok(());
+        }
+        let order = history.time_order();
+        if order == TimeOrder::Intervals || (order.needs_sorting() && !self.args.ignore_time) {
+            self.is_unordered = true;
+            self.limits.output.info(
+                "The times do not confirm the order of the lines, so the check waits for the end \
+                 of the input. If each event is logged when it happens, pass --ignore-time.",
+            );
+            return Ok(());
+        }
 
         let start = Instant::now();
         let result = self

@@ -9,15 +9,15 @@ const barText = (run, op) => `${opName(run, op)}: ${run.text[op]}`;
 const processOf = (run, op) => run.process(op).replace(/^(\d+) on .*/, "$1");
 const hasEnd = (run, op) => ["ok", "fail"].includes(run.outcome[op]);
 
-/** Maps history line numbers to x coordinates, leaving each bar enough width for its label. */
+/** Maps the positions of events to x coordinates, leaving each bar enough width for its label. */
 function placesOf(run, ops) {
-  const ends = new Map(ops.filter((op) => hasEnd(run, op)).map((op) => [run.endLine[op], op]));
+  const ends = new Map(ops.filter((op) => hasEnd(run, op)).map((op) => [run.return[op], op]));
   const places = new Map();
   let x = 0;
-  for (const line of [...ops.map((op) => run.line[op]), ...ends.keys()].sort((a, b) => a - b)) {
-    const op = ends.get(line);
-    const least = op === undefined ? 0 : places.get(run.line[op]) + clamp(barText(run, op).length * CHAR_PX + 16, 120, 260);
-    places.set(line, (x = Math.max(x + EVENT_PX, least)));
+  for (const position of [...ops.map((op) => run.call[op]), ...ends.keys()].sort((a, b) => a - b)) {
+    const op = ends.get(position);
+    const least = op === undefined ? 0 : places.get(run.call[op]) + clamp(barText(run, op).length * CHAR_PX + 16, 120, 260);
+    places.set(position, (x = Math.max(x + EVENT_PX, least)));
   }
   return { places, width: x + 280 };
 }
@@ -28,8 +28,8 @@ function barsOf(run, ops) {
   const processes = [...new Set(ops.map((op) => processOf(run, op)))].sort(new Intl.Collator("en", { numeric: true }).compare);
   const bars = ops.map((op) => {
     const next = ops.find((other) => other > op && processOf(run, other) === processOf(run, op));
-    const right = hasEnd(run, op) ? places.get(run.endLine[op]) : next === undefined ? width : places.get(run.line[next]) - 4;
-    return { op, left: places.get(run.line[op]), right, y: 6 + processes.indexOf(processOf(run, op)) * LANE_PX };
+    const right = hasEnd(run, op) ? places.get(run.return[op]) : next === undefined ? width : places.get(run.call[next]) - 4;
+    return { op, left: places.get(run.call[op]), right, y: 6 + processes.indexOf(processOf(run, op)) * LANE_PX };
   });
   return { bars, processes, width, height: processes.length * LANE_PX + 1 };
 }
@@ -60,7 +60,7 @@ function placeInOrder(run, op) {
 
 function drawBars(run, state, choose) {
   const all = opsOfKey(run, state.op);
-  const [at, evidence] = [all.indexOf(state.op), new Set(positions(run.line, state.finding?.lines ?? []))];
+  const [at, evidence] = [all.indexOf(state.op), new Set(opsAtLines(run, state.finding?.lines ?? []))];
   const ops = all.filter((op, other) => Math.abs(other - at) <= NEIGHBOURS || evidence.has(op));
   const { bars, processes, width, height } = barsOf(run, ops);
   const drawn = bars.map(({ op, left, right, y }) => {

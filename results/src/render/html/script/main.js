@@ -38,7 +38,7 @@ const actions = {
   finding(at, view = state.view === "ops" ? "ops" : "folded") {
     const finding = run.findings[at];
     const [own, related] = [finding.messages, finding.related].map((ids) => positions(run.id, ids));
-    const [shown, ops] = [stepsOfFinding(run, finding), positions(run.line, finding.lines)];
+    const [shown, ops] = [stepsOfFinding(run, finding), opsAtLines(run, finding.lines)];
     const step = run.sent[[...own, ...related].find((message) => isLost(run, message)) ?? own.at(-1)] ?? finding.node_events[0] ?? -1;
     // An anomaly that concerns the whole run has no messages, so show the middle of the run as a sample.
     const middle = shown.length >> 1;

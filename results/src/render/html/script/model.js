@@ -8,7 +8,7 @@ async function unpack(base64) {
   const stream = new Response(bytes).body.pipeThrough(new DecompressionStream("gzip"));
   const lines = (await new Response(stream).text()).split("\n");
   const run = { ...JSON.parse(lines[0]), body: lines.slice(1) };
-  for (const name of ["id", "time", "about", "line", "endLine", "begin", "request", "response", "logTime"]) {
+  for (const name of ["id", "time", "about", "line", "call", "return", "begin", "request", "response", "logTime"]) {
     const column = run[name];
     for (let at = 1; at < column.length; at++) column[at] += column[at - 1];
   }
@@ -42,6 +42,7 @@ const isLost = (run, message) => run.event[run.ended[message]] === DROP;
 const isActive = (fault, time) => fault.begin_us <= time && time <= (fault.end_us ?? Infinity);
 
 /** Returns the name that all reports use for an operation, based on the history line of its invocation. */
+const opsAtLines = (run, lines) => lines.map((line) => run.line.indexOf(line)).filter((op) => op >= 0);
 const opName = (run, op) => `op ${run.line[op]}`;
 
 /** Returns the name of the operation that a request or response belongs to, or undefined. */

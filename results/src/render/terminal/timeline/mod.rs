@@ -32,7 +32,7 @@ struct Timeline<'a> {
     ops: Vec<&'a WitnessOp>,
     /// Number of operations that are not drawn.
     omitted: usize,
-    /// The history line number of each event, in ascending order.
+    /// The position of each event, in ascending order.
     events: Vec<u32>,
     /// The event index of the right edge. It is the index of the last event, plus one if that event
     /// is an invocation.
@@ -45,16 +45,17 @@ impl<'a> Timeline<'a> {
 
         let mut events = Vec::new();
         for op in &selected {
-            events.push(op.line);
-            if let Some(line) = op.end_line {
-                events.push(line);
+            events.push(op.positions.start);
+            if op.end_line.is_some() {
+                events.push(op.positions.end);
             }
         }
         events.sort_unstable();
         events.dedup();
 
         // A trailing invocation needs space for its bar.
-        let is_invocation = |line: &u32| selected.iter().any(|op| op.line == *line);
+        let is_invocation =
+            |position: &u32| selected.iter().any(|op| op.positions.start == *position);
         let end = if events.last().is_some_and(is_invocation) {
             events.len()
         } else {
@@ -69,26 +70,26 @@ impl<'a> Timeline<'a> {
         }
     }
 
-    fn event_index(&self, line: u32) -> usize {
-        self.events.binary_search(&line).unwrap_or_default()
+    fn event_index(&self, position: u32) -> usize {
+        self.events.binary_search(&position).unwrap_or_default()
     }
 
     /// Returns the event indices from the invocation of `op` to its completion. An indeterminate
     /// operation extends to the next invocation of its process, or to the right edge.
     fn span(&self, op: &WitnessOp) -> Range<usize> {
         let end = match op.end_line {
-            Some(line) => self.event_index(line),
+            Some(_) => self.event_index(op.positions.end),
             None => self.next_invocation(op),
         };
-        self.event_index(op.line)..end
+        self.event_index(op.positions.start)..end
     }
 
     /// Returns the event index of the next invocation of the same process, or else the right edge.
     fn next_invocation(&self, op: &WitnessOp) -> usize {
         self.ops
             .iter()
-            .find(|next| next.process == op.process && next.line > op.line)
-            .map_or(self.end, |next| self.event_index(next.line))
+            .find(|next| next.process == op.process && next.positions.start > op.positions.start)
+            .map_or(self.end, |next| self.event_index(next.positions.start))
     }
 
     /// Returns the intervals during which a process held a lock. Each one runs from the completion
@@ -98,10 +99,12 @@ impl<'a> Timeline<'a> {
         for op in &self.ops {
             if Interface::Lock.function(&op.f) == Some(Function::Acquire)
                 && !op.has_failed
-                && let Some(end_line) = op.end_line
+                && op.end_line.is_some()
             {
-                let span = self.event_index(end_line)..self.next_invocation(op);
-                intervals.push((op.process.as_str(), span));
+                let span = self.event_index(op.positions.end)..self.next_invocation(op);
+                if span.start <= span.end {
+                    intervals.push((op.process.as_str(), span));
+                }
             }
         }
         intervals

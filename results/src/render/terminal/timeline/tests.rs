@@ -13,6 +13,7 @@ fn op(line: u32, end_line: Option<u32>, process: &str, op: &str) -> WitnessOp {
     WitnessOp {
         line,
         end_line,
+        positions: line..end_line.unwrap_or(u32::MAX),
         indices: Vec::new(),
         process: process.to_owned(),
         f: op.split(' ').next().unwrap_or_default().to_owned(),
