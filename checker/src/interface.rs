@@ -15,6 +15,14 @@ pub enum Function {
     Write,
     /// Replaces the state if it has the expected value.
     Cas,
+    /// Replaces the state, and returns the previous one.
+    GetAndSet,
+    /// Restores the initial state.
+    Delete,
+    /// Adds a number to a counter, and returns the previous total.
+    FetchAndAdd,
+    /// Adds a number to a counter, and returns the new total.
+    AddAndFetch,
     /// Adds an element to a collection, or a number to a counter.
     Add,
     /// Subtracts a number from a counter.
@@ -37,6 +45,10 @@ pub enum Function {
     PopFront,
     /// Removes and returns the last element.
     PopBack,
+    /// Returns the first element.
+    PeekFront,
+    /// Returns the last element.
+    PeekBack,
     /// Takes a lock or a permit.
     Acquire,
     /// Gives up a lock or a permit.
@@ -98,26 +110,59 @@ const fn row(function: Function, access: StateAccess, names: &'static [&'static 
     Row { declaration, names }
 }
 
-const READ: Row = row(Function::Read, ReadOnly, &["read", "r"]);
-const WRITE: Row = row(Function::Write, Blind, &["write", "w"]);
+const READ: Row = row(Function::Read, ReadOnly, &["read", "r", "get", "load"]);
+const WRITE: Row = row(
+    Function::Write,
+    Blind,
+    &["write", "w", "put", "set", "store"],
+);
 const ADD_ELEMENT: Row = row(Function::Add, Blind, &["add", "insert", "broadcast"]);
 const TXN: Row = row(Function::Txn, ReadWrite, &[TXN_NAME]);
 
 /// The function of an event that names none, as in Elle's examples.
 pub(crate) const TXN_NAME: &str = "txn";
 
-const REGISTER: &[Row] = &[READ, WRITE, row(Function::Cas, ReadWrite, &["cas"])];
+const REGISTER: &[Row] = &[
+    READ,
+    WRITE,
+    row(
+        Function::Cas,
+        ReadWrite,
+        &["cas", "compare-and-set", "compare-and-swap"],
+    ),
+    row(Function::Delete, Blind, &["delete", "del", "remove"]),
+    row(
+        Function::GetAndSet,
+        ReadWrite,
+        &["get-and-set", "swap", "exchange", "getset"],
+    ),
+];
 const VERSIONED_REGISTER: &[Row] = &[WRITE, READ];
 const COUNTER: &[Row] = &[
-    row(Function::Add, Blind, &["add", "inc"]),
-    row(Function::Subtract, Blind, &["dec"]),
+    row(Function::Add, Blind, &["add", "inc", "incr", "increment"]),
+    row(Function::Subtract, Blind, &["dec", "decr", "decrement"]),
+    row(
+        Function::FetchAndAdd,
+        ReadWrite,
+        &[
+            "fetch-and-add",
+            "fetch-add",
+            "get-and-add",
+            "get-and-increment",
+        ],
+    ),
+    row(
+        Function::AddAndFetch,
+        ReadWrite,
+        &["add-and-fetch", "add-and-get", "increment-and-get"],
+    ),
     READ,
 ];
 const GROW_ONLY_SET: &[Row] = &[ADD_ELEMENT, READ];
 const SET: &[Row] = &[
     ADD_ELEMENT,
     row(Function::Remove, Blind, &["remove", "delete"]),
-    row(Function::Contains, ReadOnly, &["contains"]),
+    row(Function::Contains, ReadOnly, &["contains", "has"]),
     READ,
 ];
 const CONTAINER: &[Row] = &[
@@ -139,6 +184,8 @@ const DEQUE: &[Row] = &[
     row(Function::PushBack, Blind, &["push_back"]),
     row(Function::PopFront, ReadWrite, &["pop_front"]),
     row(Function::PopBack, ReadWrite, &["pop_back"]),
+    row(Function::PeekFront, ReadOnly, &["peek_front"]),
+    row(Function::PeekBack, ReadOnly, &["peek_back"]),
 ];
 const LOCK: &[Row] = &[
     row(Function::Acquire, ReadWrite, &["acquire", "lock"]),
@@ -226,7 +273,12 @@ impl Interface {
     /// Returns the declaration of the function that has this name or alias.
     #[must_use]
     pub fn declaration(self, name: &str) -> Option<Declaration> {
-        let row = self.rows().iter().find(|row| row.names.contains(&name))?;
+        let has_name = |row: &&Row| {
+            row.names
+                .iter()
+                .any(|known| letters(known).eq(letters(name)))
+        };
+        let row = self.rows().iter().find(has_name)?;
         Some(row.declaration)
     }
 
@@ -266,6 +318,13 @@ impl Interface {
         };
         format!("unknown {noun} function `{name}` (expected {expected})")
     }
+}
+
+/// Returns the part of a name that is the same in `get-and-set`, `get_and_set` and `GetAndSet`.
+fn letters(name: &str) -> impl Iterator<Item = u8> {
+    name.bytes()
+        .filter(|byte| !matches!(byte, b'-' | b'_'))
+        .map(|byte| byte.to_ascii_lowercase())
 }
 
 /// The meaning of one name in every interface. A history is read before its model is known, and

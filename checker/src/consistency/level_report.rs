@@ -9,7 +9,7 @@ use crate::consistency::{
 use crate::history::{History, Val};
 use crate::level::Level;
 use crate::linearizability::explainer::capitalize;
-use crate::models::{FailedCas, Settings};
+use crate::models::Settings;
 use crate::report::{Anomaly, LevelReport, LevelResult, Observations, Step, UnsupportedOp};
 
 /// The step limit for the levels that were not requested, in a small history: about a second. Some
@@ -24,8 +24,8 @@ const STEPS_PER_OP: u64 = 30;
 /// Checks a register history at every consistency level, using a small part of the budget. The
 /// `requested` level may use the whole budget.
 ///
-/// The level checks assume that a failed compare-and-set had no effect. If the settings treat it as
-/// having observed a different value, and the history contains one, all levels are unknown.
+/// The level checks assume that a failed compare-and-set had no effect. If one has observed a
+/// different value, all levels are unknown.
 ///
 /// See [`crate::consistency::check_all`] for the time complexity.
 ///
@@ -39,8 +39,8 @@ pub fn build_level_report(
     budget: &Budget<'_>,
 ) -> Result<LevelReport, UnsupportedOp> {
     let initial = settings.initial;
-    let accesses = parse_accesses(history)?;
-    if settings.failed_cas == FailedCas::Mismatch && accesses.has_failed_cas {
+    let accesses = parse_accesses(history, settings)?;
+    if accesses.has_failed_cas {
         let reason = "weaker consistency levels cannot be checked if a failed cas counts as a read";
         return Ok(unknown_report(reason.to_owned()));
     }

@@ -4,14 +4,14 @@ use crate::consistency::{Access, SessionOp};
 use crate::history::{History, TimedOp, Val};
 use crate::linearizability::by_key::{OpsByKey, parse_parts};
 use crate::linearizability::object::Object;
-use crate::models::{FailedCas, RegisterOp, Registers};
+use crate::models::{FailedCas, RegisterOp, Registers, Settings};
 use crate::report::UnsupportedOp;
 
 /// The operations on all registers in invocation order, with their indices in the history.
 pub(super) struct RegisterAccesses {
     pub(super) ops: Vec<SessionOp<Val>>,
     pub(super) op_indices: Vec<u32>,
-    /// Whether a compare-and-set certainly failed.
+    /// Whether a compare-and-set observed a mismatch, which no access can express.
     pub(super) has_failed_cas: bool,
 }
 
@@ -20,8 +20,11 @@ pub(super) struct RegisterAccesses {
 /// # Errors
 ///
 /// Fails if an operation is not a valid read, write or compare-and-set.
-pub(super) fn parse_accesses(history: &History) -> Result<RegisterAccesses, UnsupportedOp> {
-    let registers = Registers::new(Val::NULL, FailedCas::NoEffect);
+pub(super) fn parse_accesses(
+    history: &History,
+    settings: &Settings,
+) -> Result<RegisterAccesses, UnsupportedOp> {
+    let registers = Registers::new(settings.initial, settings.failed_cas);
     let mut indexed_ops: Vec<(u32, SessionOp<Val>)> = Vec::with_capacity(history.ops.len());
     let mut has_failed_cas = false;
 
@@ -44,10 +47,16 @@ pub(super) fn parse_accesses(history: &History) -> Result<RegisterAccesses, Unsu
         };
 
         for (&index, timed) in part.op_indices.iter().zip(&part.ops) {
+            has_failed_cas |= matches!(
+                timed.op,
+                RegisterOp::Cas {
+                    succeeded: Some(false),
+                    ..
+                }
+            );
             indexed_ops.push((index, session_op(index, timed.ret, to_access(&timed.op))));
         }
         for &(index, op) in &part.failed {
-            has_failed_cas |= matches!(op, RegisterOp::Cas { .. });
             let ret = history.ops[index as usize].ret;
             indexed_ops.push((index, session_op(index, ret, to_aborted_access(&op))));
         }
@@ -66,6 +75,11 @@ fn to_access(op: &RegisterOp<Val>) -> Access<Val> {
     match *op {
         RegisterOp::Read(value) => Access::Read(value),
         RegisterOp::Write(value) => Access::Write(value),
+        RegisterOp::Cas {
+            to,
+            succeeded: Some(false),
+            ..
+        } => Access::Aborted(to),
         RegisterOp::Cas { from, to, .. } => Access::Update {
             read: from,
             written: to,

@@ -82,16 +82,38 @@ fn detect_object(history: &History) -> Option<ModelKind> {
             models.push(model);
         }
     }
-    if models.contains(&ModelKind::Counter) && has_update_results(history) {
-        // The model would ignore the results of a fetch-and-add.
-        return detect_set_or_counter(history).filter(|model| *model == ModelKind::GSet);
-    }
 
     match models[..] {
+        [] => detect_by_own_function(history),
         [model] => Some(model),
         [ModelKind::GSet, ModelKind::Counter] => detect_set_or_counter(history),
         _ => None,
     }
+}
+
+/// Returns a model that has all functions of the history, of which one is typical of that model.
+fn detect_by_own_function(history: &History) -> Option<ModelKind> {
+    for (model, function) in [
+        (ModelKind::Kv, Function::GetAndSet),
+        (ModelKind::Kv, Function::Delete),
+        (ModelKind::Counter, Function::FetchAndAdd),
+        (ModelKind::Counter, Function::AddAndFetch),
+    ] {
+        let interface = model.interface();
+        let knows_all = history
+            .functions
+            .iter()
+            .all(|name| interface.function(name).is_some());
+        // A queue also has `put` and `remove`.
+        let may_be_queue = history
+            .functions
+            .iter()
+            .all(|name| Interface::Container.function(name).is_some());
+        if knows_all && !may_be_queue && history.has_function(interface, function) {
+            return Some(model);
+        }
+    }
+    None
 }
 
 /// Returns whether a history has all of `functions`, under any names, and no others.
@@ -103,15 +125,6 @@ fn has_exactly(history: &History, interface: Interface, functions: &[Function]) 
         .collect();
     let expected: BTreeSet<_> = functions.iter().copied().map(Some).collect();
     actual == expected
-}
-
-/// Returns whether an update of a counter has returned a number other than its argument.
-fn has_update_results(history: &History) -> bool {
-    history.ops.iter().any(|op| {
-        !history.is_read(Interface::Counter, op)
-            && op.response != op.argument
-            && op.response.as_integer().is_some()
-    })
 }
 
 /// Distinguishes a set from a counter by the first read that returned a list or an integer.

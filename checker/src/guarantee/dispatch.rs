@@ -1,5 +1,7 @@
 //! Maps each [`ModelKind`] to the checker for its data type.
 
+use rustc_hash::FxHashSet;
+
 use super::duplicates::report_duplicate;
 use crate::budget::Budget;
 use crate::eventual::check_each_key;
@@ -8,6 +10,7 @@ use crate::interface::{Function, Interface};
 use crate::linearizability::engine::check_linearizability;
 use crate::linearizability::object::Object;
 use crate::linearizability::states::format_states;
+use crate::models::counter::fetching::FetchingCounters;
 use crate::models::{
     Containers, Counters, CountingSemaphores, Deques, Discipline, GrowOnlySets, Locks, Logs,
     LwwRegisters, ModelKind, MvRegisters, Registers, Sets, Settings, Strings, WholeSets, bank,
@@ -18,11 +21,24 @@ use crate::txn;
 
 impl ModelKind {
     /// Constructs the `Object` implementation for this model and passes it to `visitor`.
-    fn visit<F: ModelVisitor>(self, settings: &Settings, visitor: F) -> F::Output {
+    fn visit<F: ModelVisitor>(
+        self,
+        settings: &Settings,
+        history: &History,
+        visitor: F,
+    ) -> F::Output {
+        let has_function = |function| history.has_function(self.interface(), function);
         let registers = Registers::new(settings.initial, settings.failed_cas);
         match self {
-            Self::Register => visitor.visit_object(registers.without_cas()),
-            Self::CasRegister | Self::Kv => visitor.visit_object(registers),
+            Self::Register if !has_function(Function::GetAndSet) => {
+                visitor.visit_object(registers.without_cas())
+            }
+            Self::Register | Self::CasRegister | Self::Kv => visitor.visit_object(registers),
+            Self::Counter
+                if has_function(Function::FetchAndAdd) || has_function(Function::AddAndFetch) =>
+            {
+                visitor.visit_object(FetchingCounters)
+            }
             Self::Counter => visitor.visit_object(Counters::default()),
             Self::GSet => visitor.visit_object(GrowOnlySets::default()),
             Self::Queue => visitor.visit_object(Containers::new(Discipline::Unordered)),
@@ -93,7 +109,7 @@ impl ModelKind {
     ) -> Vec<String> {
         match self {
             Self::Log => format_states(&Logs::from_history(history), history, order),
-            _ => self.visit(settings, StateFormatter { history, order }),
+            _ => self.visit(settings, history, StateFormatter { history, order }),
         }
     }
 
@@ -111,6 +127,7 @@ impl ModelKind {
     ) -> Result<Report, UnsupportedOp> {
         let with_linearizations = settings.with_linearizations;
         let result = match self {
+            Self::GSet => check_grow_only_set(history, budget, with_linearizations),
             Self::Set | Self::OrSet => check_set(history, budget, with_linearizations),
             Self::Log => check_linearizability(
                 &Logs::from_history(history),
@@ -124,7 +141,7 @@ impl ModelKind {
                     budget,
                     with_linearizations,
                 };
-                self.visit(settings, check)
+                self.visit(settings, history, check)
             }
         };
 
@@ -207,21 +224,50 @@ fn check_set(
         .iter()
         .all(|name| Interface::GrowOnlySet.function(name).is_some());
     if is_grow_only {
-        let report = check_linearizability(
-            &GrowOnlySets::default(),
-            history,
-            budget,
-            with_linearizations,
-        )?;
-        // The grow-only set model ignores whether an add reported that it changed the set. If any
-        // add did report that, only an invalid verdict is conclusive.
-        let has_no_changed_flags = history
-            .ops
-            .iter()
-            .all(|op| parse_changed_flag(op).is_none());
-        if has_no_changed_flags || report.verdict() == Verdict::Invalid {
-            return Ok(report);
-        }
+        return check_grow_only_set(history, budget, with_linearizations);
     }
     check_linearizability(&WholeSets::default(), history, budget, with_linearizations)
+}
+
+/// Checks a set without removals. Its fast path ignores whether an add changed the set, so the
+/// general model has the last word if that matters.
+fn check_grow_only_set(
+    history: &History,
+    budget: &Budget<'_>,
+    with_linearizations: bool,
+) -> Result<Report, UnsupportedOp> {
+    let report = check_linearizability(
+        &GrowOnlySets::default(),
+        history,
+        budget,
+        with_linearizations,
+    )?;
+    if report.verdict() == Verdict::Invalid || !has_informative_flags(history) {
+        return Ok(report);
+    }
+    check_linearizability(&WholeSets::default(), history, budget, with_linearizations)
+}
+
+/// Returns whether the results of adds say more than that distinct elements were new.
+fn has_informative_flags(history: &History) -> bool {
+    if history
+        .ops
+        .iter()
+        .all(|op| parse_changed_flag(op).is_none())
+    {
+        return false;
+    }
+
+    let mut elements = FxHashSet::default();
+    for op in history
+        .ops
+        .iter()
+        .filter(|op| !history.is_read(Interface::Set, op))
+    {
+        let is_first = elements.insert((op.key, op.argument));
+        if !is_first || parse_changed_flag(op) == Some(false) {
+            return true;
+        }
+    }
+    false
 }

@@ -17,6 +17,9 @@ pub(crate) mod model_tests;
 mod prefix_tests;
 #[cfg(test)]
 mod properties;
+#[cfg(test)]
+mod result_tests;
+mod results;
 
 use crate::budget::Budget;
 use crate::consistency::build_level_report;
@@ -25,7 +28,9 @@ use crate::history::{History, Val};
 use crate::level::Level;
 use crate::models::set::eventual::ConflictPolicy;
 use crate::models::{ModelKind, Settings, container, counter, grow_set, register, set};
-use crate::report::{Anomaly, AnomalyKind, LevelReport, LevelResult, Report, UnsupportedOp};
+use crate::report::{
+    Anomaly, AnomalyKind, Coverage, LevelReport, LevelResult, Report, UnsupportedOp,
+};
 use crate::txn;
 
 /// Maximum number of steps for one convergence check. The limit is low because callers poll for
@@ -155,11 +160,16 @@ impl Guarantee {
         if model.is_transactional() {
             return txn::check(model, to_isolation_level(level), settings, history, budget);
         }
+
+        self.validate_results(history)?;
         if level == Level::Linearizable {
             return model.check(settings, history, budget);
         }
 
-        let report = self.check_weaker_level(settings, history, budget)?;
+        let mut report = self.check_weaker_level(settings, history, budget)?;
+        if report.coverage == Coverage::default() {
+            report.coverage = Coverage::by_interface(history, model.interface());
+        }
         Ok(Report { level, ..report }.with_interface(model.interface(), history))
     }
 

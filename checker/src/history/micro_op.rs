@@ -6,7 +6,7 @@ use super::ValueTable;
 use super::handle::{Decoded, Val};
 
 /// The function of a micro-operation.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum MicroFunction {
     Read,
     Write,
@@ -40,7 +40,7 @@ impl MicroFunction {
 }
 
 /// One step of a transaction, written `[function, key, value]`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct MicroOp {
     pub(crate) function: MicroFunction,
     pub(crate) key: Val,

@@ -284,6 +284,11 @@ impl Op {
     pub fn is_indeterminate(&self) -> bool {
         self.ret == NEVER
     }
+
+    /// Returns whether the operation returned `false`, other than as an echo of its argument.
+    pub(crate) fn returned_false(&self) -> bool {
+        self.response == Val::FALSE && self.argument != Val::FALSE
+    }
 }
 
 /// A syntax or validation error in a history file.

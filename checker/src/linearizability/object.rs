@@ -21,8 +21,8 @@ pub trait Object: Sync {
     /// The sequential specification.
     type Model: Model<Op: Send + Sync, State: Send> + Sync;
 
-    /// Whether a user supplied the model. Its states may then be too many or too costly to
-    /// enumerate. This is a constant, so that each model compiles only the code that it needs.
+    /// Whether the states may be too many or too costly to enumerate, as in a model that a user
+    /// supplied. This is a constant, so that each model compiles only the code that it needs.
     const IS_CUSTOM: bool = false;
 
     /// Returns the singular name of the object type for reports, such as `register`.

@@ -158,6 +158,16 @@ impl<O> OpSink<'_, O> {
         }
     }
 
+    /// Like [`Self::push_by_outcome`], for an operation that returns `false` if it is refused.
+    #[inline(always)]
+    pub fn push_unless_refused(&mut self, op: O) {
+        if self.recorded.returned_false() {
+            self.push_failed(op);
+        } else {
+            self.push_by_outcome(op);
+        }
+    }
+
     #[inline(always)]
     fn subhistory_mut(&mut self, element: Val) -> &mut Subhistory<O> {
         let subhistories = &mut *self.subhistories;

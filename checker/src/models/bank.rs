@@ -184,7 +184,9 @@ impl<'a> Bank<'a> {
                 _ => return Err(unknown_function(Interface::Bank, history, op)),
             }
         }
-        transfers.retain(|transfer| transfer.op.outcome != EventKind::Fail);
+        transfers.retain(|transfer| {
+            transfer.op.outcome != EventKind::Fail && !transfer.op.returned_false()
+        });
 
         let initial =
             parse_balances(history, settings.initial).filter(|balances| !balances.is_empty());

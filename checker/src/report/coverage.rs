@@ -1,7 +1,10 @@
 //! Coverage statistics, which show how well a history could have exposed a bug. A `valid` verdict
 //! means little if the history had no concurrency or faults.
 
-use crate::history::{EventKind, History, Op};
+use rustc_hash::FxHashMap;
+
+use crate::history::{EventKind, History, NEVER, Op, Val};
+use crate::interface::{Interface, StateAccess};
 
 /// Statistics on how thoroughly a history exercised the system.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -17,6 +20,15 @@ pub struct Coverage {
     pub indeterminate: usize,
     /// Number of operations that overlap a fault, if the history records faults.
     pub during_faults: Option<usize>,
+}
+
+/// The operations on one object so far.
+#[derive(Default)]
+struct ObjectProgress {
+    last_return: u32,
+    first_update_return: Option<u32>,
+    /// Whether the previous operation is already known to overlap another.
+    is_previous_counted: bool,
 }
 
 impl Coverage {
@@ -43,6 +55,32 @@ impl Coverage {
             overlapping,
             ..Self::from_history(history)
         }
+    }
+
+    /// Computes all statistics of the successful operations from the declarations of their functions.
+    pub(crate) fn by_interface(history: &History, interface: Interface) -> Self {
+        let mut coverage = Self::from_history(history);
+        let mut objects: FxHashMap<Val, ObjectProgress> = FxHashMap::default();
+        for op in history.ops.iter().filter(|op| op.outcome == EventKind::Ok) {
+            let object = objects.entry(op.key).or_default();
+            let overlaps = op.call < object.last_return;
+            if overlaps {
+                coverage.overlapping += 1 + usize::from(!object.is_previous_counted);
+            }
+            object.is_previous_counted = overlaps;
+            object.last_return = object.last_return.max(op.ret);
+
+            let first_update = object.first_update_return.unwrap_or(NEVER);
+            let access = history
+                .declaration(interface, op)
+                .map(|declaration| declaration.access);
+            if access == Some(StateAccess::ReadOnly) {
+                coverage.exposed_reads += usize::from(first_update < op.call);
+            } else {
+                object.first_update_return = Some(first_update.min(op.ret));
+            }
+        }
+        coverage
     }
 
     /// Computes the statistics that apply to the history as a whole. Scans the operations only if

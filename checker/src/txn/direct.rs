@@ -49,7 +49,7 @@ pub(super) fn resolve_reads(txns: &mut Transactions<'_>, findings: &mut Findings
 }
 
 /// Returns whether a response repeats the request, apart from the values that were read.
-fn matches_request(response: &[MicroOp], request: &[MicroOp]) -> bool {
+pub(super) fn matches_request(response: &[MicroOp], request: &[MicroOp]) -> bool {
     // Some tools invoke a final read without saying which keys it will read.
     if request.is_empty() {
         return response.iter().all(MicroOp::is_read);

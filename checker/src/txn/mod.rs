@@ -18,6 +18,7 @@
 //!   algorithms on a view, and `cycle` classifies cycles.
 //! - `cycle_search` finds a shortest cycle, `solver` orders the remaining versions, and
 //!   `visibility` finds missed writes. `analysis` runs them until each level is decided.
+//! - `repeated` replaces all of these if values are not unique.
 //! - `proof`, `shorten`, `reasons` and `explain` put cycles into words, and `findings` collects the
 //!   anomalies.
 
@@ -33,6 +34,7 @@ mod order;
 mod path;
 mod proof;
 mod reasons;
+mod repeated;
 mod shorten;
 mod solver;
 mod statistics;
@@ -64,7 +66,7 @@ use versions::VersionOrder;
 ///
 /// # Errors
 ///
-/// Fails if a transaction is malformed or a written value is not unique for its key.
+/// Fails if a transaction is malformed.
 pub(super) fn check(
     model: ModelKind,
     level: Level,
@@ -73,6 +75,15 @@ pub(super) fn check(
     budget: &Budget<'_>,
 ) -> Result<Report, UnsupportedOp> {
     let mut txns = Transactions::parse(model, settings.initial, history)?;
+    if let Err(repetition) = txns.check_unique_writes() {
+        let store = repeated::Store {
+            history,
+            is_list_append: txns.is_list_append,
+            initial: txns.initial,
+        };
+        return store.check(level, &repetition, budget);
+    }
+
     let mut findings = Findings::default();
     direct::resolve_reads(&mut txns, &mut findings);
     let versions = VersionOrder::new(&mut txns, &mut findings);

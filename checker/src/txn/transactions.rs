@@ -120,8 +120,7 @@ impl<'a> Transactions<'a> {
     ///
     /// # Errors
     ///
-    /// Fails if a request is malformed, or if two writes that did not fail have the same key and
-    /// value. Deletes may repeat.
+    /// Fails if a request is malformed.
     pub(super) fn parse(
         model: ModelKind,
         initial: Val,
@@ -164,7 +163,7 @@ impl<'a> Transactions<'a> {
         }
 
         txns.index_writes();
-        txns.check_unique_writes()?;
+
         txns.lists = vec![LongestList::default(); txns.keys.len()];
         Ok(txns)
     }
@@ -252,8 +251,8 @@ impl<'a> Transactions<'a> {
             .collect();
     }
 
-    /// Rejects the first transaction that repeats a write. The writes must be sorted.
-    fn check_unique_writes(&self) -> Result<(), UnsupportedOp> {
+    /// Rejects the first transaction that repeats a write. Deletes and failed writes may repeat.
+    pub(super) fn check_unique_writes(&self) -> Result<(), UnsupportedOp> {
         let may_repeat = |write: &Write| {
             self.op(write.txn).outcome == EventKind::Fail || self.is_delete(write.value)
         };
@@ -268,8 +267,7 @@ impl<'a> Transactions<'a> {
         };
 
         let message = format!(
-            "{} was already written to {}, but checking transactions requires unique values per \
-             key",
+            "{} was already written to {}",
             self.format_value(write.value),
             self.format_key(write.key)
         );

@@ -102,6 +102,7 @@ impl Queue {
         };
         let returned = match (function, op.outcome) {
             (Function::Add | Function::Drain, EventKind::Fail) => return Ok(()),
+            (Function::Add, _) if op.returned_false() => return Ok(()),
             (Function::Add, outcome) => {
                 let tally = self.tallies.entry(op.argument).or_default();
                 tally.first_attempt.get_or_insert(op.call);

@@ -8,7 +8,7 @@ use crate::linearizability::object::{Object, ParseOpError};
 use crate::linearizability::subhistory::OpSink;
 use crate::linearizability::{Model, Role};
 
-/// Deques with the functions `push_front`, `push_back`, `pop_front` and `pop_back`.
+/// Deques with functions to push, pop and peek at both ends, such as `push_front`.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Deques(Deque);
 
@@ -42,6 +42,8 @@ pub enum DequeOp {
     Push(DequeEnd, Val),
     /// Pops the given value, or finds the deque empty (`None`).
     Pop(DequeEnd, Option<Val>),
+    /// Finds the given value, and leaves it in place.
+    Peek(DequeEnd, Val),
     /// An indeterminate pop, which removes an unknown value unless the deque is empty.
     PopUnknown(DequeEnd),
 }
@@ -66,6 +68,10 @@ impl Model for Deque {
                     return None;
                 }
             }
+            DequeOp::Peek(side, expected) => {
+                let found = side.pop(&mut items);
+                return (found == Some(*expected)).then(|| state.clone());
+            }
             DequeOp::PopUnknown(side) => {
                 side.pop(&mut items);
             }
@@ -75,7 +81,7 @@ impl Model for Deque {
 
     fn role(&self, op: &DequeOp) -> Role {
         match op {
-            DequeOp::Pop(_, None) => Role::Observer,
+            DequeOp::Pop(_, None) | DequeOp::Peek(..) => Role::Observer,
             _ => Role::Update,
         }
     }
@@ -103,14 +109,23 @@ impl Object for Deques {
             EventKind::Ok => DequeOp::Pop(side, Some(recorded.response)),
             _ => DequeOp::PopUnknown(side),
         };
-        let op = match sink.resolve(Interface::Deque, history) {
-            Some(Function::PushFront) => DequeOp::Push(DequeEnd::Front, recorded.argument),
-            Some(Function::PushBack) => DequeOp::Push(DequeEnd::Back, recorded.argument),
-            Some(Function::PopFront) => pop(DequeEnd::Front),
-            Some(Function::PopBack) => pop(DequeEnd::Back),
-            _ => return Err(history.describe_unknown(Interface::Deque, recorded).into()),
+        let peek = |side| match recorded.response {
+            Val::NULL => DequeOp::Pop(side, None),
+            value => DequeOp::Peek(side, value),
         };
-        sink.push_by_outcome(op);
+        let push = |side| DequeOp::Push(side, recorded.argument);
+
+        match sink.resolve(Interface::Deque, history) {
+            Some(Function::PushFront) => sink.push_unless_refused(push(DequeEnd::Front)),
+            Some(Function::PushBack) => sink.push_unless_refused(push(DequeEnd::Back)),
+            Some(Function::PopFront) => sink.push_by_outcome(pop(DequeEnd::Front)),
+            Some(Function::PopBack) => sink.push_by_outcome(pop(DequeEnd::Back)),
+            Some(Function::PeekFront | Function::PeekBack) if recorded.outcome != EventKind::Ok => {
+            }
+            Some(Function::PeekFront) => sink.push(peek(DequeEnd::Front)),
+            Some(Function::PeekBack) => sink.push(peek(DequeEnd::Back)),
+            _ => return Err(history.describe_unknown(Interface::Deque, recorded).into()),
+        }
         Ok(())
     }
 
@@ -129,6 +144,9 @@ impl Object for Deques {
             }
             DequeOp::Pop(side, Some(value)) => {
                 format!("popped {} from the {}", values.display(value), end(side))
+            }
+            DequeOp::Peek(side, value) => {
+                format!("found {} at the {}", values.display(value), end(side))
             }
             DequeOp::Pop(_, None) => "found the deque empty".to_owned(),
             DequeOp::PopUnknown(side) => format!("popped an unknown value from the {}", end(side)),

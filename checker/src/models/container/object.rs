@@ -121,7 +121,7 @@ impl Object for Containers {
     ) -> Result<(), ParseOpError> {
         match sink.resolve(Interface::Container, history) {
             Some(Function::Add) => {
-                sink.push_by_outcome(ModelOp::Put(
+                sink.push_unless_refused(ModelOp::Put(
                     self.validate_value(history, recorded.argument)?,
                 ));
             }

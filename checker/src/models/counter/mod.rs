@@ -3,6 +3,7 @@
 pub(crate) mod bounds;
 pub(crate) mod eventual;
 mod fast_path;
+pub(crate) mod fetching;
 pub(super) mod object;
 pub(super) mod spec;
 

@@ -17,7 +17,24 @@ use crate::report::{AnomalyKind, Step};
 pub struct Counters(Counter);
 
 impl Counters {
-    fn parse_integer(history: &History, value: Val) -> Result<i64, String> {
+    /// Returns the number that an update adds. The argument defaults to 1.
+    pub(super) fn parse_delta(
+        history: &History,
+        function: Function,
+        recorded: &Op,
+    ) -> Result<i64, String> {
+        let number = match recorded.argument {
+            Val::NULL => 1,
+            value => Self::parse_integer(history, value)?,
+        };
+        Ok(if function == Function::Subtract {
+            -number
+        } else {
+            number
+        })
+    }
+
+    pub(super) fn parse_integer(history: &History, value: Val) -> Result<i64, String> {
         value.as_integer().ok_or_else(|| {
             format!(
                 "counter values must be integers of at most 62 bits, got {}",
@@ -52,15 +69,7 @@ impl Object for Counters {
                 }
             }
             Some(function @ (Function::Add | Function::Subtract)) => {
-                let number = match recorded.argument {
-                    Val::NULL => 1,
-                    value => Self::parse_integer(history, value)?,
-                };
-                let number = if function == Function::Subtract {
-                    -number
-                } else {
-                    number
-                };
+                let number = Self::parse_delta(history, function, recorded)?;
                 sink.push_by_outcome(CounterOp::Add(number));
             }
             _ => {

@@ -75,11 +75,7 @@ impl Object for CountingSemaphores {
             Some(Function::Release) => SemaphoreOp::Release,
             _ => return Err(history.describe_unknown(Interface::Lock, recorded).into()),
         };
-        // A `false` response means that the operation had no effect.
-        match recorded.outcome {
-            EventKind::Ok if recorded.response == Val::FALSE => sink.push_failed(op),
-            _ => sink.push_by_outcome(op),
-        }
+        sink.push_unless_refused(op);
         Ok(())
     }
 

@@ -24,7 +24,7 @@ pub enum FailedCas {
     Mismatch,
 }
 
-/// Registers with the functions `read`, `write` and `cas`.
+/// Registers with the functions `read`, `write`, `cas`, `delete` and `get-and-set`.
 #[derive(Debug, Clone, Copy)]
 pub struct Registers {
     model: Register<Val>,
@@ -56,17 +56,46 @@ impl Registers {
 
     // Kept out of line so that the hot path for reads and writes stays small.
     #[inline(never)]
-    fn parse_cas_or_unknown(
+    fn parse_other(
         &self,
         history: &History,
         recorded: &Op,
         sink: &mut OpSink<'_, ModelOp>,
     ) -> Result<(), ParseOpError> {
-        if history.function(Interface::Register, recorded) != Some(Function::Cas) {
-            return Err(history
-                .describe_unknown(Interface::Register, recorded)
-                .into());
+        match history.function(Interface::Register, recorded) {
+            Some(Function::Cas) => return self.push_cas(history, recorded, sink),
+            Some(Function::GetAndSet) if recorded.outcome == EventKind::Ok => {
+                sink.push(ModelOp::Cas {
+                    from: recorded.response,
+                    to: recorded.argument,
+                    succeeded: Some(true),
+                })
+            }
+            Some(Function::GetAndSet) => sink.push_by_outcome(ModelOp::Write(recorded.argument)),
+            Some(Function::Delete) if recorded.argument == Val::NULL => {
+                sink.push_by_outcome(ModelOp::Write(self.model.initial))
+            }
+            Some(Function::Delete) => {
+                let argument = history.values.display(recorded.argument);
+                return Err(ParseOpError(format!(
+                    "a delete takes no argument, got {argument}. Put its key in the field `key`"
+                )));
+            }
+            _ => {
+                return Err(history
+                    .describe_unknown(Interface::Register, recorded)
+                    .into());
+            }
         }
+        Ok(())
+    }
+
+    fn push_cas(
+        &self,
+        history: &History,
+        recorded: &Op,
+        sink: &mut OpSink<'_, ModelOp>,
+    ) -> Result<(), ParseOpError> {
         if !self.has_cas {
             return Err(ParseOpError(
                 "the register model does not support cas. Use the cas-register model".to_owned(),
@@ -74,16 +103,9 @@ impl Registers {
         }
 
         let cas = self.parse_cas(history, recorded)?;
-        let is_failed = matches!(
-            cas,
-            ModelOp::Cas {
-                succeeded: Some(false),
-                ..
-            }
-        );
         match self.failed_cas {
-            FailedCas::NoEffect if is_failed => sink.push_failed(cas),
-            _ => sink.push(cas),
+            FailedCas::NoEffect => sink.push_by_outcome(cas),
+            FailedCas::Mismatch => sink.push(cas),
         }
         Ok(())
     }
@@ -132,7 +154,7 @@ impl Object for Registers {
         let function = sink.resolve(Interface::Register, history);
         let is_read = function == Some(Function::Read);
         if !is_read && function != Some(Function::Write) {
-            return self.parse_cas_or_unknown(history, recorded, sink);
+            return self.parse_other(history, recorded, sink);
         }
 
         let op = if is_read {
