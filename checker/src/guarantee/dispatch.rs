@@ -200,7 +200,9 @@ impl ModelVisitor for LinearizabilityCheck<'_> {
     fn visit_whole_history(self, model: ModelKind, settings: &Settings) -> Self::Output {
         let level = model.default_level();
         let report = match model {
-            ModelKind::Kafka => kafka::jepsen::check(self.history)?,
+            ModelKind::Kafka => {
+                kafka::jepsen::check(self.history)?.allowing(settings.allowed_in(model))
+            }
             ModelKind::Bank => check_each_key(self.history, |part| bank::check(part, settings))?,
             ModelKind::UniqueIds => check_each_key(self.history, unique_ids::check)?,
             _ => txn::check(model, level, settings, self.history, self.budget)?,

@@ -6,6 +6,7 @@ use super::FailedCas;
 use crate::history::Val;
 use crate::interface::Interface;
 use crate::level::Level;
+use crate::report::AnomalyKind;
 
 /// A built-in model that histories can be checked against.
 #[derive(
@@ -93,6 +94,17 @@ pub struct Settings {
     pub is_complete: bool,
     /// Whether every level may use the whole budget. By default, only the requested level may.
     pub decides_all_levels: bool,
+    /// An anomaly that is no violation. It has no effect unless it is one of
+    /// [`ModelKind::allowable_anomalies`].
+    pub allowed_anomaly: Option<AnomalyKind>,
+}
+
+impl Settings {
+    /// Returns the anomaly to allow in a check of `model`.
+    pub(crate) fn allowed_in(&self, model: ModelKind) -> Option<AnomalyKind> {
+        self.allowed_anomaly
+            .filter(|kind| model.allowable_anomalies().contains(kind))
+    }
 }
 
 impl Default for Settings {
@@ -105,6 +117,7 @@ impl Default for Settings {
             allows_negative_balances: false,
             is_complete: false,
             decides_all_levels: false,
+            allowed_anomaly: None,
         }
     }
 }
@@ -146,6 +159,24 @@ impl ModelKind {
     #[must_use]
     pub fn has_permits(self) -> bool {
         matches!(self, Self::Semaphore | Self::CountingSemaphore)
+    }
+
+    /// Returns the anomalies that can be allowed, because they do not hide any others.
+    #[must_use]
+    pub fn allowable_anomalies(self) -> &'static [AnomalyKind] {
+        match self {
+            Self::ListAppend | Self::RwRegister => {
+                &[AnomalyKind::Internal, AnomalyKind::OwnFutureRead]
+            }
+            Self::Kafka => &[
+                AnomalyKind::AbortedRead,
+                AnomalyKind::DuplicateMessage,
+                AnomalyKind::NonmonotonicPoll,
+                AnomalyKind::NonmonotonicSend,
+                AnomalyKind::PollSkip,
+            ],
+            _ => &[],
+        }
     }
 
     /// All models.

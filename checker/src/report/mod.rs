@@ -118,6 +118,33 @@ impl Report {
         }
     }
 
+    /// Removes the violations of one kind, and says so. The check must have looked for all others.
+    pub(crate) fn allowing(mut self, allowed_anomaly: Option<AnomalyKind>) -> Self {
+        let Some(kind) = allowed_anomaly else {
+            return self;
+        };
+        if self
+            .violations
+            .iter()
+            .any(|violation| violation.kind == kind)
+        {
+            self.violations.retain(|violation| violation.kind != kind);
+            self.violation_count = self.violations.len() as u64;
+        }
+
+        if self.verdict() == Verdict::Valid {
+            let summary = self.summary();
+            self.valid_summary = Some(format!(
+                "{}, except that the anomaly `{kind}` was allowed.",
+                summary.trim_end_matches('.')
+            ));
+        } else {
+            self.notes
+                .push(format!("The anomaly `{kind}` was allowed."));
+        }
+        self
+    }
+
     /// Records which functions of `history` are read-only in `interface`.
     pub(crate) fn with_interface(self, interface: Interface, history: &History) -> Self {
         self.with_read_only(history, |name| {

@@ -131,6 +131,11 @@ impl Findings {
         });
     }
 
+    /// Forgets the anomalies of one kind.
+    pub(super) fn allow(&mut self, kind: AnomalyKind) {
+        self.groups.retain(|group| group.kind != kind);
+    }
+
     pub(super) fn violates(&self, level: Level) -> bool {
         self.groups
             .iter()

@@ -75,7 +75,12 @@ pub(super) fn check(
     budget: &Budget<'_>,
 ) -> Result<Report, UnsupportedOp> {
     let mut txns = Transactions::parse(model, settings.initial, history)?;
-    if let Err(repetition) = txns.check_unique_writes() {
+    let allowed_anomaly = settings.allowed_in(model);
+    if let Err(mut repetition) = txns.check_unique_writes() {
+        if allowed_anomaly.is_some() {
+            repetition.message += ", but allowing an anomaly requires unique values per key";
+            return Err(repetition);
+        }
         let store = repeated::Store {
             history,
             is_list_append: txns.is_list_append,
@@ -87,6 +92,9 @@ pub(super) fn check(
     let mut findings = Findings::default();
     direct::resolve_reads(&mut txns, &mut findings);
     let versions = VersionOrder::new(&mut txns, &mut findings);
+    if let Some(kind) = allowed_anomaly {
+        findings.allow(kind);
+    }
     let graph = DependencyGraph::new(&txns, &versions);
 
     let requested = if settings.decides_all_levels {
@@ -95,7 +103,7 @@ pub(super) fn check(
         std::slice::from_ref(&level)
     };
     let analysis = Analysis::new(&txns, &versions, &graph, findings, requested, budget);
-    Ok(build_report(&analysis, level))
+    Ok(build_report(&analysis, level).allowing(allowed_anomaly))
 }
 
 fn build_report(analysis: &Analysis<'_>, level: Level) -> Report {

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use checker::{Guarantee, Level, ModelKind};
+use checker::{AnomalyKind, Guarantee, Level, ModelKind};
 use clap::Args;
 
 use crate::batch::error::FatalError;
@@ -39,6 +39,10 @@ pub(crate) struct CheckArgs {
     /// Let the checks of the other levels use the full time and memory limits.
     #[arg(long)]
     pub(super) all_levels: bool,
+
+    /// Allow one anomaly of transactions or of Kafka, such as `internal`.
+    #[arg(long, value_name = "ANOMALY")]
+    pub(super) without: Option<String>,
 
     /// Whether to read values as Jepsen's independent [key, value] pairs [default: detected]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
@@ -129,6 +133,30 @@ impl CheckArgs {
         self.level.iter().map(|LevelName(level)| *level)
     }
 
+    /// Returns the anomaly of `--without`, or a usage error if `model` cannot allow it.
+    pub(super) fn allowed_anomaly(
+        &self,
+        model: ModelKind,
+    ) -> Result<Option<AnomalyKind>, FatalError> {
+        let Some(name) = &self.without else {
+            return Ok(None);
+        };
+        let allowable = model.allowable_anomalies();
+        if let Some(&kind) = allowable.iter().find(|kind| kind.as_str() == name) {
+            return Ok(Some(kind));
+        }
+
+        let names: Vec<&str> = allowable.iter().map(|kind| kind.as_str()).collect();
+        let mut message = format!(
+            "--without: cannot allow `{name}`, expected one of {}",
+            names.join(", ")
+        );
+        if model.is_transactional() {
+            message += ". For other anomalies, choose a weaker --level";
+        }
+        Err(FatalError::usage(message))
+    }
+
     /// Returns a usage error if one of the given flags would have no effect on `subject`.
     pub(super) fn validate(&self, subject: Subject) -> Result<(), FatalError> {
         let Some(flag) = self.find_ignored_flag(subject) else {
@@ -164,6 +192,8 @@ impl CheckArgs {
         let has_order = level == Some(Level::Linearizable) && !is_transactional;
         let has_default_level = is_built_in && level == model.map(ModelKind::default_level);
         let has_initial = model.is_some_and(ModelKind::has_initial_value);
+        let has_allowable_anomalies =
+            model.is_some_and(|model| !model.allowable_anomalies().is_empty());
         let has_permits = model.is_some_and(ModelKind::has_permits);
         let has_cas = matches!(model, Some(ModelKind::CasRegister | ModelKind::Kv));
         let has_memory_limit = self.memory_limit != DEFAULT_MEMORY_LIMIT_MIB;
@@ -172,6 +202,7 @@ impl CheckArgs {
         // Each row has a flag, whether it is given, and whether it applies.
         let flags = [
             ("--level", has_other_level, is_built_in),
+            ("--without", self.without.is_some(), has_allowable_anomalies),
             ("--all-levels", self.all_levels, is_built_in),
             ("--independent", self.independent.is_some(), is_file),
             ("--ignore-time", self.ignore_time, is_file),

@@ -31,6 +31,28 @@ impl CheckLimits {
         }
     }
 
+    /// Returns limits that allow one of `count` equal parts of the remaining time.
+    pub(super) fn share(&self, count: usize) -> Self {
+        let spent = self.spent.get();
+        Self {
+            timeout: self
+                .timeout
+                .map(|timeout| spent + timeout.saturating_sub(spent) / count as u32),
+            spent: Cell::new(spent),
+            ..*self
+        }
+    }
+
+    /// Adds the time that was spent within a [`share`](Self::share).
+    pub(super) fn charge(&self, share: &Self) {
+        self.spent.set(share.spent.get());
+    }
+
+    pub(super) fn is_used_up(&self) -> bool {
+        self.timeout
+            .is_some_and(|timeout| self.spent.get() >= timeout)
+    }
+
     /// Calls `check` with the remaining budget and adds its running time to the time spent.
     #[expect(
         clippy::disallowed_methods,
@@ -65,10 +87,7 @@ impl CheckLimits {
 
     /// Returns a hint if the time limit was reached.
     pub(super) fn advice(&self, level: Level) -> Option<String> {
-        let timeout = self.timeout?;
-        if self.spent.get() < timeout {
-            return None;
-        }
+        let timeout = self.timeout.filter(|_| self.is_used_up())?;
 
         let seconds = timeout.as_secs().max(1).saturating_mul(10);
         let alternative = if level.is_isolation() {

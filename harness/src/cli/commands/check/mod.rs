@@ -9,6 +9,8 @@ mod limits;
 mod load;
 mod online;
 
+use std::cmp::Reverse;
+use std::collections::VecDeque;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -247,29 +249,16 @@ fn check_built_in(
     loaded: &mut LoadedHistory,
     limits: &CheckLimits,
 ) -> Result<CheckOutcome, FatalError> {
-    let mut settings = build_settings(args, &mut loaded.history.values)?;
+    let mut settings = build_settings(args, guarantee.model, &mut loaded.history.values)?;
     let mut report = match loaded.violation.clone() {
         Some(violation) => online::violation_report(violation, &loaded.history),
+        None if args.level.len() > 1 => {
+            check_levels(args, guarantee.model, &mut settings, loaded, limits)?
+        }
         None => check_supported_prefix(args, guarantee, &mut settings, loaded, limits)?,
     };
 
-    // The last level that does not pass gets the report, and the others get a note.
     let model = guarantee.model;
-    for level in args.levels().skip(1) {
-        if report.verdict() == Verdict::Invalid {
-            break;
-        }
-
-        let next_guarantee = Guarantee { model, level };
-        let next_report =
-            check_supported_prefix(args, next_guarantee, &mut settings, loaded, limits)?;
-        if next_report.verdict() == Verdict::Valid {
-            loaded.notes.push(next_report.summary());
-        } else {
-            loaded.notes.push(report.summary());
-            report = next_report;
-        }
-    }
     check_other_levels(args, model, &settings, loaded, limits, &mut report);
 
     let is_linearized = report.level == Level::Linearizable && !model.is_transactional();
@@ -278,6 +267,45 @@ fn check_built_in(
         report,
         linearizer: is_linearized.then_some(Linearizer::BuiltIn(model, settings)),
     })
+}
+
+/// Checks several levels until one is violated. The one with the worst verdict gets the report, and
+/// the others get a note.
+///
+/// Each level has an equal share of the time, so that a hard one cannot hide the violation of an
+/// easy one. The levels that needed more then get what the others have left.
+fn check_levels(
+    args: &CheckArgs,
+    model: ModelKind,
+    settings: &mut Settings,
+    loaded: &mut LoadedHistory,
+    limits: &CheckLimits,
+) -> Result<Report, FatalError> {
+    let mut queue: VecDeque<Level> = args.levels().collect();
+    let mut first_turns = queue.len();
+    let mut reports = Vec::new();
+    while let Some(level) = queue.pop_front() {
+        let share = limits.share(first_turns.max(1));
+        let report =
+            check_supported_prefix(args, Guarantee { model, level }, settings, loaded, &share)?;
+        limits.charge(&share);
+        first_turns = first_turns.saturating_sub(1);
+
+        let verdict = report.verdict();
+        if verdict == Verdict::Unknown && share.is_used_up() && first_turns > 0 {
+            queue.push_back(level);
+            continue;
+        }
+        reports.push(report);
+        if verdict == Verdict::Invalid {
+            break;
+        }
+    }
+
+    reports.sort_by_key(|report| Reverse(report.verdict()));
+    let worst = reports.remove(0);
+    loaded.notes.extend(reports.iter().map(Report::summary));
+    Ok(worst)
 }
 
 /// Adds the results of the model's other levels to a report with a violation, if the flags call
@@ -356,7 +384,11 @@ fn bad_data_error(args: &CheckArgs, reason: impl std::fmt::Display) -> FatalErro
     FatalError::new(Exit::BadData, format!("{}: {reason}", args.file.display()))
 }
 
-fn build_settings(args: &CheckArgs, values: &mut ValueTable) -> Result<Settings, FatalError> {
+fn build_settings(
+    args: &CheckArgs,
+    model: ModelKind,
+    values: &mut ValueTable,
+) -> Result<Settings, FatalError> {
     let text = args.initial.as_deref().unwrap_or("null");
     let initial = serde_json::from_slice(text.as_bytes())
         .map_err(|error| FatalError::usage(format!("--initial {text}: {error}")))?;
@@ -371,6 +403,7 @@ fn build_settings(args: &CheckArgs, values: &mut ValueTable) -> Result<Settings,
         with_linearizations: args.order.is_some(),
         allows_negative_balances: args.allow_negative,
         decides_all_levels: args.all_levels,
+        allowed_anomaly: args.allowed_anomaly(model)?,
         ..Settings::default()
     })
 }

@@ -141,7 +141,7 @@ impl<'a> StreamChecker<'a> {
         let Some(values) = self.reader.values_mut() else {
             return Ok(());
         };
-        let settings = build_settings(self.args, values)?;
+        let settings = build_settings(self.args, self.model, values)?;
         let history = self.reader.history().expect("the format is known");
 
         if self.is_unordered {
