@@ -48,7 +48,7 @@ pub use budget::{Budget, Exhausted};
 pub use custom::{
     Call, ChannelError, ModelChannel, ModelError, ProgramModel, Recorder, check, check_partitioned,
 };
-pub use guarantee::{Guarantee, UnsupportedLevel};
+pub use guarantee::{Guarantee, Request, UnsupportedLevel};
 #[doc(inline)]
 pub use history::{
     EventKind, History, HistoryError, NEVER, NotAPairError, Op, ReadError, TimedOp, Val,

@@ -15,6 +15,7 @@ mod recorder;
 mod tests;
 
 pub use channel::{ChannelError, ModelChannel, ModelError};
+pub(crate) use native::DEFAULT_STEPS;
 pub use native::{check, check_partitioned};
 pub use program::ProgramModel;
 pub use recorder::{Call, Recorder};

@@ -13,6 +13,9 @@ use crate::history::{
 use crate::linearizability::{Model, Object, OpSink, ParseOpError, Role, check_linearizability};
 use crate::report::Report;
 
+/// The step limit of a check that takes no budget.
+pub(crate) const DEFAULT_STEPS: u64 = 2_000_000_000;
+
 /// Checks whether `ops` are linearizable with respect to `model`.
 ///
 /// If they are not, the report has one [violation](Report::violations) with a minimal
@@ -23,13 +26,15 @@ use crate::report::Report;
 /// state or directly after itself.
 ///
 /// The check is NP-complete. It takes time exponential in the number of concurrent operations, in
-/// the worst case, and gives up with an unknown verdict at 1 GiB of memory. Use
-/// [`check_partitioned`] to set other limits.
+/// the worst case, and gives up with an unknown verdict at 1 GiB of memory or after two billion
+/// [steps](Budget). Use [`check_partitioned`] to set other limits.
 pub fn check<M>(model: &M, ops: &[TimedOp<M::Op>]) -> Report
 where
     M: Model<Op: Debug + Send + Sync, State: Debug + Send> + Sync,
 {
-    check_objects(model, ops, &mut |_, _| Val::NULL, &Budget::DEFAULT)
+    Budget::DEFAULT.with_step_limit(DEFAULT_STEPS, |budget| {
+        check_objects(model, ops, &mut |_, _| Val::NULL, budget)
+    })
 }
 
 /// Like [`check`], for operations on several independent objects. `key` returns the object of an

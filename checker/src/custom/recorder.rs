@@ -91,11 +91,16 @@ impl<O> Log<O> {
 impl<O> Call<'_, O> {
     /// Records that the operation took effect. `op` describes it with its result.
     pub fn complete(self, op: O) {
+        self.finish(|recorded| *recorded = op);
+    }
+
+    /// Records the completion, and lets `add_result` update the operation.
+    pub(crate) fn finish(self, add_result: impl FnOnce(&mut O)) {
         let mut log = self.recorder.lock();
         let ret = log.next_position();
         if let Some(timed) = &mut log.ops[self.index] {
             timed.ret = ret;
-            timed.op = op;
+            add_result(&mut timed.op);
         }
     }
 

@@ -17,9 +17,12 @@ pub(crate) mod model_tests;
 mod prefix_tests;
 #[cfg(test)]
 mod properties;
+mod recorded;
 #[cfg(test)]
 mod result_tests;
 mod results;
+
+pub use recorded::Request;
 
 use crate::budget::Budget;
 use crate::consistency::build_level_report;
