@@ -40,6 +40,7 @@ nav:
       - how-to/bring-your-own-assignment.md
       - how-to/run-campaigns.md
       - how-to/check-a-history.md
+      - how-to/record-a-history.md
       - how-to/write-a-model.md
       - how-to/ci.md
       - how-to/browse-results.md

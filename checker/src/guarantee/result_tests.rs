@@ -202,6 +202,17 @@ fn check(model: ModelKind, ops: &[TimedOp<Call>]) -> Option<Verdict> {
         report.verdict() != Verdict::Unknown || report.evidence().is_none(),
         "{report}\n{text}"
     );
+    for violation in &report.violations {
+        if let Some(op) = violation.blamed_op
+            && violation.summary.contains("op ")
+        {
+            assert!(
+                violation.summary.contains(&history.op_label(op)),
+                "{} is blamed: {report}\n{text}",
+                history.op_label(op)
+            );
+        }
+    }
     Some(report.verdict())
 }
 

@@ -13,7 +13,7 @@ use crate::budget::Budget;
 use crate::delta_debug::delta_debug;
 use crate::history::{History, NEVER, Val};
 use crate::linearizability::fast_path::Witness;
-use crate::linearizability::model::Model;
+use crate::linearizability::model::{Model, Role};
 use crate::linearizability::search::SearchProgress;
 use crate::report::{Anomaly, AnomalyKind, Edge, Relation, Step, UndecidedObject};
 
@@ -77,10 +77,31 @@ impl<'a, O: Object> EvidenceBuilder<'a, O> {
         Anomaly {
             steps,
             ops: self.history_indices(&involved),
+            blamed_op: self.blamed_op(witness),
             witness: self.history_indices(&witness_ops),
             ..Anomaly::new(witness.kind, summary)
         }
         .with_object(self.part.key, self.part.element, self.history)
+    }
+
+    /// Returns the history index of the operation that the explanation of `witness` is about.
+    fn blamed_op(&self, witness: &Witness<ObjectOp<O>>) -> Option<u32> {
+        let op = match witness.kind {
+            AnomalyKind::FutureRead
+            | AnomalyKind::MissedValue
+            | AnomalyKind::PriorityViolation
+            | AnomalyKind::TakeBeforePut
+            | AnomalyKind::ThinAirRead
+            | AnomalyKind::UnexpectedValue => witness.ops.first(),
+            // The results contradict each other once the last of them is known.
+            _ => witness.ops.iter().max_by_key(|&&op| {
+                let timed = self.explainer.op(op);
+                let has_result = self.object.model().role(&timed.op) == Role::Observer
+                    || !self.object.read_values(&timed.op).is_empty();
+                (!timed.is_indeterminate(), has_result, timed.call)
+            }),
+        }?;
+        Some(self.part.op_indices[*op as usize])
     }
 
     /// Returns operations that are not linearizable on their own, as indices into `self.part.ops`.
@@ -189,6 +210,7 @@ impl<'a, O: Object> EvidenceBuilder<'a, O> {
         Anomaly {
             steps: steps.into_iter().map(Step::from).collect(),
             ops: self.history_indices(&[stuck]),
+            blamed_op: Some(self.part.op_indices[stuck as usize]),
             witness: self.history_indices(&window.op_indices),
             ..Anomaly::new(AnomalyKind::NoOrder, summary)
         }
@@ -260,6 +282,7 @@ fn aborted_read(history: &History, writer: u32, reader: u32, summary: String) ->
     Anomaly {
         steps: vec![Step { text, edge }],
         witness: ops.clone(),
+        blamed_op: Some(reader),
         ops,
         ..Anomaly::new(AnomalyKind::AbortedRead, summary)
     }

@@ -41,6 +41,9 @@ pub struct Anomaly<Id = u64> {
     /// they depend on. Present if the history was checked against a model.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub witness: Vec<Id>,
+    /// The operation whose result the summary blames, if the history is not linearizable.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub blamed_op: Option<Id>,
     /// The keys that the explanation is about, if the operations are transactions.
     #[serde(skip)]
     pub txn_keys: Vec<Val>,
@@ -163,6 +166,7 @@ impl<Id> Anomaly<Id> {
             steps: Vec::new(),
             ops: Vec::new(),
             witness: Vec::new(),
+            blamed_op: None,
             txn_keys: Vec::new(),
             messages: Vec::new(),
             nodes: Vec::new(),
@@ -194,6 +198,7 @@ impl<Id> Anomaly<Id> {
             steps: steps.collect(),
             ops: self.ops.into_iter().map(&convert).collect(),
             witness: self.witness.into_iter().map(&convert).collect(),
+            blamed_op: self.blamed_op.map(&convert),
             txn_keys: self.txn_keys,
             messages: self.messages,
             nodes: self.nodes,

@@ -4,6 +4,7 @@ mod coverage;
 mod custom_models;
 mod histories;
 mod jepsen;
+mod logs;
 
 use std::io::{Read, Write};
 use std::process::Stdio;

@@ -21,6 +21,26 @@ fn readme_and_guides_hold_true() {
 }
 
 #[test]
+fn recorders_hold_true() {
+    let Some(env) = TestEnv::with_tools(&["go", "pytest-3"]) else {
+        return;
+    };
+    env.check_doc_page("how-to/record-a-history.md");
+    if !support::host::require_exact_replay() {
+        return;
+    }
+
+    env.assert_succeeds("sed -i 's/import Queue/import LifoQueue as Queue/' test_queue.py");
+    env.assert_prints("python3 -m pytest -q test_queue.py", 1, "FAIL: ");
+    env.assert_succeeds("sed -i 's/counter.Add(1)/counter.Add(2)/' counter_test.go");
+    env.assert_prints(
+        "go test history_test.go counter_test.go",
+        1,
+        "not linearizable",
+    );
+}
+
+#[test]
 fn counter_tutorial_holds_true() {
     let Some(env) = TestEnv::new() else { return };
     env.check_doc_page("tutorials/counter.md");

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::history::{read_diagram, read_json_lines};
+use crate::models::FailedCas;
 
 fn check_timeline(timeline: &str) -> LevelReport {
     let (history, error) = read_diagram(timeline);

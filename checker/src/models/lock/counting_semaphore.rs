@@ -1,7 +1,7 @@
 //! Counting semaphores, whose permits are not owned by a process.
 
 use crate::formatting::pluralize;
-use crate::history::{EventKind, History, Op, Val, ValueTable};
+use crate::history::{History, Op, ValueTable};
 use crate::interface::{Function, Interface};
 use crate::linearizability::Model;
 use crate::linearizability::object::{Object, ParseOpError};

@@ -141,9 +141,17 @@ pub(super) fn annotate(trace: &mut Trace, history: &History, model: &Linearizer)
             continue;
         }
 
-        let Some(points) = linearization_points(&history.subhistory(indices), model) else {
+        let part = history.subhistory(indices);
+        let Some(mut points) = linearization_points(&part, model) else {
             continue;
         };
+        // A key can have several violations. Mark the one that the report explains.
+        if let Some(last) = points.last_mut()
+            && last.position == REJECTED_POSITION
+            && let Some(line) = blamed_line(trace, &part)
+        {
+            last.line = line;
+        }
 
         for point in points {
             let line = u64::from(point.line);
@@ -153,6 +161,15 @@ pub(super) fn annotate(trace: &mut Trace, history: &History, model: &Linearizer)
             }
         }
     }
+}
+
+/// Returns the line of the first operation in `history` that an anomaly blames.
+fn blamed_line(trace: &Trace, history: &History) -> Option<u32> {
+    trace
+        .anomalies
+        .iter()
+        .filter_map(|anomaly| u32::try_from(anomaly.blamed_op? + 1).ok())
+        .find(|line| history.ops().iter().any(|op| op.call_line == *line))
 }
 
 /// Returns the keys to linearize.
@@ -242,6 +259,28 @@ mod tests {
     use checker::testing::TestHistory;
 
     use super::*;
+
+    #[test]
+    fn diagram_marks_the_op_of_the_headline() {
+        let mut history = TestHistory::new();
+        history.ok("n0", "write", 1, 1);
+        history.ok("n0", "read", (), ());
+        history.ok("n0", "read", (), 9);
+        let history = history.into_history();
+        let report = ModelKind::Register
+            .check(&Settings::default(), &history, &Budget::DEFAULT)
+            .unwrap();
+        let mut trace = Trace::default();
+        super::super::add_ops(&mut trace, &history, &report.violations);
+        trace.anomalies = report.into_check_result("register", &history).anomalies;
+
+        let model = Linearizer::BuiltIn(ModelKind::Register, Settings::default());
+        annotate(&mut trace, &history, &model);
+
+        assert!(trace.anomalies[0].summary.contains("op 5 read 9"));
+        let positions: Vec<i32> = trace.ops.iter().map(|op| op.order).collect();
+        assert_eq!(positions, [1, 0, REJECTED_POSITION]);
+    }
 
     #[test]
     fn order_ends_at_first_non_linearizable_op() {

@@ -263,7 +263,7 @@ impl TestEnv {
 fn documented_file_name(code: &str) -> Option<&str> {
     code.lines()
         .take(2)
-        .filter_map(|line| line.strip_prefix("# "))
+        .filter_map(|line| line.strip_prefix("# ").or_else(|| line.strip_prefix("// ")))
         .find(|comment| comment.contains('.') && !comment.contains(' '))
 }
 

@@ -1,0 +1,164 @@
+//! Checks the logs that people write themselves. The files are in `fixtures/logs`.
+
+use support::test_env::TestEnv;
+
+/// Runs `check` for each line of `cases`, which has the arguments, the exit code and a part of the
+/// output.
+fn assert_cases(cases: &str) {
+    let Some(env) = set_up() else { return };
+    for case in cases.lines() {
+        let columns: Vec<&str> = case.trim().split(" | ").collect();
+        let [args, exit_code, text] = columns[..] else {
+            panic!("malformed case: {case}");
+        };
+        env.assert_prints(
+            &format!("splitbrain check {args}"),
+            exit_code.parse().unwrap(),
+            text,
+        );
+    }
+}
+
+fn set_up() -> Option<TestEnv> {
+    let env = TestEnv::with_any_clock()?;
+    env.assert_succeeds("cp $FIXTURES/logs/* .");
+    Some(env)
+}
+
+#[test]
+fn times_are_used() {
+    assert_cases(
+        "logged-on-return.edn | 0 | so the times were used
+        logged-on-return.edn --ignore-time | 1 | Future read
+        logged-on-return.edn --model register --stop-on-violation | 0 | waits for the end
+        calls-then-returns.edn | 1 | Stale read: op 2 read null
+        equal-times.edn | 0 | The clock is too coarse
+        intervals.jsonl --model register | 1 | |- op 2: read null -|
+        intervals.jsonl --ignore-time | 2 | does not apply
+        set-split-brain.edn --model set-full | 0 | 2 of 4 operations were concurrent",
+    );
+}
+
+#[test]
+fn results_are_used_or_refused() {
+    assert_cases(
+        "inc-returns.edn --model counter | 65 | line 1: `inc` returned 1...`fetch-and-add`
+        put-returns-previous.edn --model kv | 65 | line 2: `write` returned 10...`get-and-set`
+        enqueue-false.edn --model fifo-queue | 0 | PASS
+        enqueue-false.edn --model total-queue | 0 | PASS
+        put-get-delete.edn --model kv | 1 | op 5 read 1
+        put-get-delete.edn | 1 | --model kv",
+    );
+}
+
+#[test]
+fn transactions_may_repeat_values_and_delete() {
+    assert_cases(
+        "multi-register.edn | 1 | op 7 ran [r 1 1, r 2 2]
+        multi-register.edn --level serializable | 1 | violates serializable
+        multi-register.edn --level read-committed | 3 | Write unique values
+        delete-own-write-lost.edn --level read-your-writes | 1 | FAIL
+        phantom.edn --model rw-register | 65 | line 1
+        two-txns.edn --level parallel-snapshot-isolation | 2 | invalid value",
+    );
+
+    let Some(env) = set_up() else { return };
+    env.assert_succeeds(
+        "python3 store.py snapshot 200 5 5 0.05 0 | splitbrain check - --level causal",
+    );
+    let proof = env.assert_exits(
+        "splitbrain check delete-long-proof.edn --level serializable",
+        1,
+    );
+    assert!(proof.stdout.lines().count() < 40, "{proof}");
+}
+
+#[test]
+fn one_anomaly_can_be_allowed() {
+    assert_cases(
+        "buffered-writes.edn --level snapshot-isolation | 1 | Internal inconsistency
+        buffered-writes.edn --level snapshot-isolation --without internal | 0 | was allowed
+        buffered-writes.edn --without G0 | 2 | choose a weaker --level
+        $FIXTURES/histories/write-skew.jsonl --without internal | 1 | Write skew
+        $FIXTURES/histories/kafka-rewind.edn --without nonmonotonic-poll | 0 | was allowed
+        kafka-lost-tail.edn --without nonmonotonic-poll | 1 | was allowed
+        intervals.jsonl --without internal | 2 | does not apply",
+    );
+}
+
+#[test]
+fn kafka_histories_fail_as_in_jepsen() {
+    assert_cases(
+        "kafka-duplicate-in-aborted-poll.edn | 1 | Duplicate message
+        kafka-lost-tail.edn | 1 | Lost message
+        kafka-lost-without-offsets.edn | 1 | Lost message
+        kafka-own-send.edn --model kafka | 1 | FAIL
+        kafka-skip-after-failed-poll.edn | 1 | Skipped message
+        kafka-skip-after-same-assign.edn | 1 | Skipped message
+        kafka-skip-inside-txn.edn | 1 | Skipped message",
+    );
+}
+
+#[test]
+fn threads_get_the_same_verdict_in_every_order_of_logging() {
+    let Some(env) = set_up() else { return };
+    env.assert_succeeds("python3 record_threads.py | splitbrain check -");
+
+    env.assert_succeeds("python3 record_orders.py");
+    for model in ["kv", "counter", "fifo-queue", "mutex"] {
+        for order in ["live", "on-return", "by-thread", "operations", "reversed"] {
+            env.assert_exits(
+                &format!("splitbrain check {model}.correct.{order} --model {model}"),
+                0,
+            );
+            env.assert_exits(
+                &format!("splitbrain check {model}.broken.{order} --model {model}"),
+                1,
+            );
+        }
+        env.assert_exits(
+            &format!("splitbrain check {model}.correct.coarse --model {model}"),
+            0,
+        );
+    }
+}
+
+#[test]
+fn part_of_an_unordered_log_gets_no_verdict() {
+    let Some(env) = set_up() else { return };
+    env.assert_prints(
+        "(cat intervals.jsonl; echo '{') | splitbrain check -",
+        65,
+        "line 3",
+    );
+}
+
+#[test]
+fn histories_that_are_easy_for_porcupine_are_decided() {
+    let Some(env) = set_up() else { return };
+    for (history, model) in [
+        ("cas-register 3000 5 0.2 100", "cas-register"),
+        ("set 2000 5 0.02 30", "set"),
+        ("register 2000 5 0.01 0", "./register_model.py"),
+    ] {
+        env.assert_succeeds(&format!(
+            "python3 gen.py {history} | splitbrain check - --model {model}"
+        ));
+    }
+}
+
+#[test]
+fn hard_level_does_not_hide_the_violation_of_an_easy_one() {
+    let Some(env) = set_up() else { return };
+    env.assert_succeeds("python3 store.py lagging 5000 20 20 0 0.02 > lagging.edn");
+    for levels in [
+        "serializable,read-your-writes",
+        "read-your-writes --all-levels",
+    ] {
+        env.assert_prints(
+            &format!("splitbrain check lagging.edn --timeout 6 --level {levels}"),
+            1,
+            "Stale read",
+        );
+    }
+}
