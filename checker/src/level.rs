@@ -367,8 +367,8 @@ levels! {
             implies: [],
             description: "every message has one offset, and polls return messages in order",
             definition: "Each acknowledged message has exactly one offset, and is eventually \
-                polled. A consumer neither skips messages nor goes back. This is the part of \
-                Jepsen's Kafka checker that concerns a single log.",
+                polled. A consumer neither skips messages nor goes back. Polls return only \
+                committed messages. This is Jepsen's Kafka checker.",
         }
         Unique = "unique" {
             adjective: "free of duplicates",

@@ -201,7 +201,7 @@ impl ModelVisitor for LinearizabilityCheck<'_> {
         let level = model.default_level();
         let report = match model {
             ModelKind::Kafka => {
-                kafka::jepsen::check(self.history)?.allowing(settings.allowed_in(model))
+                kafka::jepsen::check(self.history, settings)?.allowing(settings.allowed_in(model))
             }
             ModelKind::Bank => check_each_key(self.history, |part| bank::check(part, settings))?,
             ModelKind::UniqueIds => check_each_key(self.history, unique_ids::check)?,

@@ -198,7 +198,7 @@ impl HistoryBuilder {
         } else if self.history.values.list_items(event.value).is_some() {
             self.history
                 .partial_results
-                .insert((process, op.argument), event.value);
+                .insert(op.call_line, event.value);
         }
 
         self.complete_origin(pending as usize, &event.origin);
@@ -208,8 +208,11 @@ impl HistoryBuilder {
 
     /// Adds what a completion reports to the origin of the operation at `index`.
     fn complete_origin(&mut self, index: usize, completion: &Origin) {
-        let has_information =
-            completion.is_final || completion.is_unavailable || completion.commit_ts != Val::NULL;
+        let has_information = completion.is_final
+            || completion.is_unavailable
+            || completion.commit_ts != Val::NULL
+            || completion.seeks_to_beginning
+            || completion.rebalance_log != Val::NULL;
         if !has_information {
             return;
         }
@@ -222,6 +225,8 @@ impl HistoryBuilder {
         origin.is_final |= completion.is_final;
         origin.commit_ts = completion.commit_ts;
         origin.is_unavailable = completion.is_unavailable;
+        origin.seeks_to_beginning |= completion.seeks_to_beginning;
+        origin.rebalance_log = completion.rebalance_log;
     }
 
     fn op(&self, index: u32) -> &Op {

@@ -85,8 +85,8 @@ pub struct History {
     pub faults: FaultIntervals,
     /// The `index` fields of the events.
     pub numbering: Numbering,
-    /// The lists that `info` completions returned, by process and argument.
-    pub(crate) partial_results: FxHashMap<(u32, Val), Val>,
+    /// The lists that `info` completions returned, by the line of the invocation.
+    pub(crate) partial_results: FxHashMap<u32, Val>,
     /// For each operation, the node that it was sent to and whether it is a final read. Trailing
     /// entries that have the default value may be omitted, so this can be shorter than `ops`.
     pub(crate) origins: Vec<Origin>,

@@ -17,6 +17,10 @@ pub struct Origin {
     pub commit_ts: Val,
     /// Whether a dequeue failed for a reason other than an empty queue.
     pub is_unavailable: bool,
+    /// Whether a Kafka `assign` also moves the consumer to the beginning of its logs.
+    pub seeks_to_beginning: bool,
+    /// The rebalances that a Kafka consumer saw during the operation, or null.
+    pub rebalance_log: Val,
 }
 
 /// Returns whether a queue would treat the function `name` as a dequeue.

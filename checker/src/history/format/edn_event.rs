@@ -56,6 +56,8 @@ pub(super) fn parse_event<'a>(
             (b":node", first) => event.node = lexer.value(first, tokens)?,
             (b":commit-ts", first) => event.commit_ts = lexer.value(first, tokens)?,
             (b":final" | b":final?", Lexeme::Atom(b"true")) => event.is_final = true,
+            (b":seek-to-beginning?", Lexeme::Atom(b"true")) => event.seeks_to_beginning = true,
+            (b":rebalance-log", first) => event.rebalance_log = lexer.value(first, tokens)?,
             (b":error", first) => {
                 lexer.skip_rest(first)?;
                 event.error = Some(&lexer.input[value_start..lexer.offset]);

@@ -23,6 +23,8 @@ pub(super) struct ParsedEvent<'a> {
     pub(super) node: FieldValue<'a>,
     pub(super) is_final: bool,
     pub(super) commit_ts: FieldValue<'a>,
+    pub(super) seeks_to_beginning: bool,
+    pub(super) rebalance_log: FieldValue<'a>,
     /// The source text of the `error` field.
     pub(super) error: Option<&'a [u8]>,
     /// The further fields of a line that has a `start`.
@@ -42,6 +44,8 @@ impl Default for ParsedEvent<'_> {
             node: FieldValue::NULL,
             is_final: false,
             commit_ts: FieldValue::NULL,
+            seeks_to_beginning: false,
+            rebalance_log: FieldValue::NULL,
             error: None,
             interval: None,
         }
@@ -130,6 +134,8 @@ impl EventSink {
             is_final: event.is_final,
             commit_ts: intern(self, event.commit_ts)?,
             is_unavailable: event.is_unavailable(),
+            seeks_to_beginning: event.seeks_to_beginning,
+            rebalance_log: intern(self, event.rebalance_log)?,
         };
         if let Some(index) = event.index {
             self.builder.history.times.has_jepsen_fields = true;

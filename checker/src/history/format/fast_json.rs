@@ -83,6 +83,8 @@ pub(super) fn parse_line_fast<'a>(
         node: fields.node.unwrap_or(FieldValue::NULL),
         is_final: fields.is_final.unwrap_or(false),
         commit_ts: FieldValue::NULL,
+        seeks_to_beginning: false,
+        rebalance_log: FieldValue::NULL,
         error: None,
         interval: None,
     })
@@ -175,10 +177,14 @@ impl<'a> Cursor<'a> {
     #[inline(always)]
     fn skip_field(&mut self, tokens: &mut Tokens<'a>) -> Option<()> {
         let name = self.parse_string()?;
-        let may_be_used = matches!(
-            name,
-            "final?" | "commit_ts" | "commit-ts" | "commitTs" | "start" | "call"
-        ) || name.starts_with(|first: char| first.is_ascii_uppercase());
+
+        let may_be_used = matches!(name, "final?" | "commit_ts" | "commit-ts" | "commitTs")
+            || matches!(
+                name,
+                "seek-to-beginning?" | "rebalance-log" | "start" | "call"
+            )
+            || name.starts_with(|first: char| first.is_ascii_uppercase());
+
         if may_be_used {
             return None;
         }

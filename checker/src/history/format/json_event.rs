@@ -47,6 +47,10 @@ struct RawEvent<'a> {
         alias = "CommitTs"
     )]
     commit_ts: &'a RawValue,
+    #[serde(rename = "seek-to-beginning?")]
+    seeks_to_beginning: Option<bool>,
+    #[serde(borrow, default = "null", rename = "rebalance-log")]
+    rebalance_log: &'a RawValue,
     #[serde(borrow, alias = "Index")]
     index: Option<&'a RawValue>,
     #[serde(borrow, alias = "Error")]
@@ -115,6 +119,8 @@ impl<'a> From<RawEvent<'a>> for ParsedEvent<'a> {
             node: FieldValue::Json(raw.node.get()),
             is_final: raw.is_final.get().trim_matches('"') == "true",
             commit_ts: FieldValue::Json(raw.commit_ts.get()),
+            seeks_to_beginning: raw.seeks_to_beginning == Some(true),
+            rebalance_log: FieldValue::Json(raw.rebalance_log.get()),
             error: raw.error.map(|error| error.get().as_bytes()),
         }
     }

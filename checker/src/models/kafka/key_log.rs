@@ -9,7 +9,7 @@ use crate::formatting::truncate;
 use crate::report::{Anomaly, AnomalyCollector, AnomalyKind};
 
 /// Maximum number of characters that are shown of a message that no client sent.
-const MAX_UNEXPECTED_CHARS: usize = 60;
+pub(super) const MAX_UNEXPECTED_CHARS: usize = 60;
 
 /// The observed state of one key's log. Keys and messages are given as canonical JSON.
 #[derive(Debug, Default)]
@@ -264,10 +264,6 @@ impl KeyLog {
                 Some(offset) if !state.is_polled => Some((message, offset)),
                 _ => None,
             })
-    }
-
-    pub(super) fn is_polled(&self, message: &str) -> bool {
-        self.sends.get(message).is_some_and(|state| state.is_polled)
     }
 
     /// Returns whether every acknowledged message was polled.

@@ -2,7 +2,8 @@
 //! order without skipping any. Messages may become visible late.
 //!
 //! Offsets are stored in sorted maps, so checking n of them takes `O(n log n)` even if they are
-//! sparse. The `kafka` workload feeds a [`KeyLog`] directly, and `jepsen` from a history.
+//! sparse. The `kafka` workload feeds a [`KeyLog`] while it runs. `jepsen` checks a recorded
+//! history, which may also have transactions and consumer groups.
 
 pub(crate) mod jepsen;
 mod key_log;
