@@ -207,6 +207,7 @@ fn counter_bounds_agree_with_their_definition() {
         let is_read = |op: &Op| &*history.functions[usize::from(op.function)] == "read";
         for op in history.ops.iter_mut().filter(|op| !is_read(op)) {
             op.argument = history.values.intern(&random.random_range(-1..=3).into());
+            op.response = op.argument;
         }
 
         let (reads, adds): (Vec<&Op>, Vec<&Op>) = history.ops.iter().partition(|op| is_read(op));

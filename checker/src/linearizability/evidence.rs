@@ -77,30 +77,23 @@ impl<'a, O: Object> EvidenceBuilder<'a, O> {
         Anomaly {
             steps,
             ops: self.history_indices(&involved),
-            blamed_op: self.blamed_op(witness),
+            blamed_op: self.blamed_op(&involved, &summary),
             witness: self.history_indices(&witness_ops),
             ..Anomaly::new(witness.kind, summary)
         }
         .with_object(self.part.key, self.part.element, self.history)
     }
 
-    /// Returns the history index of the operation that the explanation of `witness` is about.
-    fn blamed_op(&self, witness: &Witness<ObjectOp<O>>) -> Option<u32> {
-        let op = match witness.kind {
-            AnomalyKind::FutureRead
-            | AnomalyKind::MissedValue
-            | AnomalyKind::PriorityViolation
-            | AnomalyKind::TakeBeforePut
-            | AnomalyKind::ThinAirRead
-            | AnomalyKind::UnexpectedValue => witness.ops.first(),
-            // The results contradict each other once the last of them is known.
-            _ => witness.ops.iter().max_by_key(|&&op| {
-                let timed = self.explainer.op(op);
-                let has_result = self.object.model().role(&timed.op) == Role::Observer
-                    || !self.object.read_values(&timed.op).is_empty();
-                (!timed.is_indeterminate(), has_result, timed.call)
-            }),
-        }?;
+    /// Returns the history index of the last result among those that `summary` cites, or else among
+    /// all `involved` operations.
+    fn blamed_op(&self, involved: &[u32], summary: &str) -> Option<u32> {
+        let op = involved.iter().max_by_key(|&&op| {
+            let timed = self.explainer.op(op);
+            let is_cited = summary.contains(&format!("{} ", self.explainer.op_label(op)));
+            let is_read = self.object.model().role(&timed.op) == Role::Observer;
+            let has_result = is_read || !self.object.read_values(&timed.op).is_empty();
+            (is_cited, has_result, !timed.is_indeterminate(), timed.ret)
+        })?;
         Some(self.part.op_indices[*op as usize])
     }
 

@@ -108,6 +108,11 @@ impl<O> OpSink<'_, O> {
         self.observes_state = true;
     }
 
+    /// The reverse, for a result that even a system without any state would return.
+    pub fn mark_as_blind(&mut self) {
+        self.observes_state = false;
+    }
+
     /// Adds an operation that took effect or may have taken effect.
     #[inline(always)]
     pub fn push(&mut self, op: O) {

@@ -363,10 +363,11 @@ fn checks_prefix_before_parse_error() {
 fn uncheckable_input_is_data_error_with_location() {
     let flags = ["--model", "register"];
 
-    let stderr = check_exits(&history(&[("get", "1")]), &flags, 65).stderr;
+    let stderr = check_exits(&history(&[("fetch", "1")]), &flags, 65).stderr;
     insta::assert_snapshot!(
         stderr,
-        @"splitbrain: -: line 1: unknown register function `get` (expected read, write or cas)"
+        @"splitbrain: -: line 1: unknown register function `fetch` (expected read, write, cas, \
+          delete or get-and-set)"
     );
 
     let stderr = check_exits(&history(&[("cas", "[1,2]")]), &flags, 65).stderr;

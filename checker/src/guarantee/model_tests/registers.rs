@@ -219,7 +219,8 @@ fn rejects_unsupported_operations() {
         .expect_err("registers do not support enqueue");
     insta::assert_snapshot!(
         error.to_string(),
-        @"line 1: unknown register function `enqueue` (expected read, write or cas)"
+        @"line 1: unknown register function `enqueue` (expected read, write, cas, delete or \
+          get-and-set)"
     );
 }
 

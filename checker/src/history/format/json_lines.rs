@@ -347,7 +347,8 @@ mod tests {
             word,
             @"line 1, column 27: unknown variant `begin`, expected one of `invoke`, `ok`, `fail`, \
               `info`. An event needs the fields `process` (a number or a name), `type` (invoke, \
-              ok, fail or info), `f` and `value`, and may have `key` and `time`. Input: \
+              ok, fail or info), `f` and `value`, and may have `key` and `time`. A whole \
+              operation needs `client`, `f`, `input`, `output`, `start` and `end`. Input: \
               `{\"process\":0,\"type\":\"begin\",\"f\":\"read\"}`."
         );
         assert!(error_message("write 1").contains("line 1, column 1: Invalid JSON"));

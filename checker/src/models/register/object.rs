@@ -103,6 +103,9 @@ impl Registers {
         }
 
         let cas = self.parse_cas(history, recorded)?;
+        if recorded.returned_false() {
+            sink.mark_as_blind();
+        }
         match self.failed_cas {
             FailedCas::NoEffect => sink.push_by_outcome(cas),
             FailedCas::Mismatch => sink.push(cas),

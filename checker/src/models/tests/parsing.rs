@@ -106,7 +106,7 @@ fn false_response_means_no_effect() {
     for (model, diagram) in [
         (
             ModelKind::CasRegister,
-            "0: |- write 1 -|  |- cas [1,2] = false -|  |- read 1 -|",
+            "0: |- write 1 -|  |- cas [3,2] = false -|  |- read 1 -|",
         ),
         (
             ModelKind::Mutex,
