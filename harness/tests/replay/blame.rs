@@ -36,7 +36,10 @@ done | {} node echo
                 --time-limit 3 --seed 7";
     let args: Vec<&str> = test.split_whitespace().collect();
     let output = splitbrain(dir, &args);
-    assert!(output.stdout.contains("splitbrain blame run"), "{output}");
+    // The hint appears only if the run was fast enough, which depends on the machine.
+    let wall_s = read_json(&dir.join("run/verdict.json"))["stats"]["wall_s"].as_f64();
+    let has_hint = output.stdout.contains("splitbrain blame run");
+    assert_eq!(has_hint, wall_s.expect("a duration") <= 1.0, "{output}");
 
     let output = splitbrain(
         dir,
