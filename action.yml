@@ -18,13 +18,21 @@ runs:
       shell: bash
       env:
         REPOSITORY: ${{ github.action_repository }}
-        RELEASE: ${{ github.action_ref }}
+        REF: ${{ github.action_ref }}
         GH_TOKEN: ${{ github.token }}
       run: |
         command -v splitbrain && exit
-        gh release download "$RELEASE" --repo "$REPOSITORY" --output - \
-          --pattern "splitbrain-$(uname -m)-linux.tar.gz" | tar -xzC "$RUNNER_TEMP" splitbrain
-        echo "$RUNNER_TEMP" >> "$GITHUB_PATH"
+        # REF can be a tag, a branch or a commit. Only the commit of a release has a binary.
+        tag=v$(sed -n 's/^version = "\(.*\)"$/\1/p' "$GITHUB_ACTION_PATH/Cargo.toml")
+        commit_of() { gh api "repos/$REPOSITORY/commits/$1" --jq .sha; }
+        mkdir -p "$RUNNER_TEMP/bin"
+        if released=$(commit_of "$tag") && [ "$released" = "$(commit_of "$REF")" ]; then
+          gh release download "$tag" --repo "$REPOSITORY" --output - \
+            --pattern "splitbrain-$(uname -m)-linux.tar.gz" | tar -xzC "$RUNNER_TEMP/bin" splitbrain
+        else
+          cargo install --locked --path "$GITHUB_ACTION_PATH/harness" --root "$RUNNER_TEMP"
+        fi
+        echo "$RUNNER_TEMP/bin" >> "$GITHUB_PATH"
     # Ubuntu 24.04 restricts user namespaces. Runs work anyway, but in a partial sandbox.
     - name: Allow the full sandbox
       if: runner.environment == 'github-hosted'

@@ -1,15 +1,16 @@
-# Runs the gate for every pull request and every push to main.
+# Runs the gate for every pull request, every push to main and every release.
 name: CI
 on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
 permissions:
   contents: read
 jobs:
   gate:
     runs-on: ubuntu-24.04
-    timeout-minutes: 40
+    timeout-minutes: 90
     # The gate installs Debian packages, and the sandbox tests need namespaces.
     container:
       image: rust:1.95-bookworm

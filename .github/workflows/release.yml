@@ -4,6 +4,8 @@ on:
   push:
     tags: ["v*"]
 jobs:
+  gate:
+    uses: ./.github/workflows/ci.yml
   build:
     strategy:
       matrix:
@@ -20,7 +22,7 @@ jobs:
           name: ${{ matrix.runner }}
           path: dist/splitbrain[-_]*
   publish:
-    needs: build
+    needs: [gate, build]
     runs-on: ubuntu-24.04
     environment: release
     permissions:

@@ -62,7 +62,7 @@ pub(crate) enum Command {
     Debug(debug::DebugArgs),
     /// Reduce a failed run to a smaller one that fails the same way.
     Shrink(shrink::ShrinkArgs),
-    /// Find the point at which the failure of a run became likely.
+    /// Find the point at which the failure of a run became likely (experimental).
     Blame(blame::BlameArgs),
     /// Generate reports from saved results, or compare two results.
     Report(report::ReportArgs),

@@ -40,6 +40,38 @@ fn recorders_hold_true() {
     );
 }
 
+/// Runs the installation step of the action, with stubs for `gh` and `cargo`.
+#[test]
+fn action_installs_the_commit_that_it_is_pinned_to() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+    let stubs = r#"
+        command() { false; }
+        cargo() { echo built > runner/bin/splitbrain; }
+        gh() {
+            case "$*" in
+            *"commits/$TAG "* | *"commits/aaaa "*) echo aaaa ;;
+            *"commits/bbbb "*) echo bbbb ;;
+            "release download $TAG "*) cd runner; echo released > splitbrain; tar -cz splitbrain ;;
+            *) false ;;
+            esac
+        }
+        GITHUB_ACTION_PATH=$ROOT GITHUB_PATH=path RUNNER_TEMP=runner
+    "#;
+    env.write("install.sh", stubs);
+    env.assert_succeeds("sed -n '/command -v/,/GITHUB_PATH/p' $ROOT/action.yml >> install.sh");
+
+    let tag = concat!("v", env!("CARGO_PKG_VERSION"));
+    for (pin, expected) in [(tag, "released"), ("bbbb", "built"), ("aaaa", "released")] {
+        env.assert_succeeds(&format!("TAG={tag} REF={pin} bash -eo pipefail install.sh"));
+        assert_eq!(
+            env.stdout("cat $(tail -n 1 path)/splitbrain").trim(),
+            expected
+        );
+    }
+}
+
 #[test]
 fn counter_tutorial_holds_true() {
     let Some(env) = TestEnv::new() else { return };
