@@ -1,15 +1,17 @@
 //! Turns cycles into anomalies, with one sentence per edge.
 
+use std::collections::BTreeSet;
+
 use super::cycle::{Cycle, Dependency};
 use super::findings::new_anomaly;
 use super::graph::Link;
-use super::proof::{Case, Claim, Contradiction, Lemma};
+use super::proof::{Case, Claim, Contradiction, Lemma, Proof};
 use super::reasons::Reason;
 use super::shorten::shorten;
 use super::transactions::{Transactions, TxnId};
 use super::versions::Chain;
 use super::visibility::{MissedWrite, Obligation};
-use crate::formatting::{format_list, format_truncated_list};
+use crate::formatting::{format_list, format_truncated_list, pluralize};
 use crate::history::Val;
 use crate::linearizability::explainer::capitalize;
 use crate::report::{Anomaly, AnomalyKind, Edge, Relation, Step};
@@ -18,6 +20,8 @@ use crate::report::{Anomaly, AnomalyKind, Edge, Relation, Step};
 const MAX_EDGES: usize = 100;
 /// The number of transactions that a summary names, and of edges that a premise lists.
 const MAX_LISTED: usize = 5;
+/// The number of steps that a proof by cases may take before its final cycle.
+const MAX_CASE_STEPS: usize = 16;
 
 /// Collects the steps and the transactions of one explanation.
 pub(super) struct Explanation<'a> {
@@ -30,6 +34,8 @@ pub(super) struct Explanation<'a> {
     /// The number of the case that the next step belongs to, or 0 if it is a fact.
     case: usize,
     case_count: usize,
+    /// Whether the cases of a lemma are only counted.
+    omits_cases: bool,
 }
 
 impl<'a> Explanation<'a> {
@@ -42,6 +48,7 @@ impl<'a> Explanation<'a> {
             keys: Vec::new(),
             case: 0,
             case_count: 0,
+            omits_cases: false,
         }
     }
 
@@ -56,26 +63,59 @@ impl<'a> Explanation<'a> {
         kind: AnomalyKind,
         contradiction: &'a Contradiction,
     ) -> Anomaly<u32> {
-        let mut explanation = Self::new(txns, &contradiction.claims);
-        if let Some(proof) = contradiction.prove() {
-            for lemma in &proof.lemmas {
-                explanation.push_lemma(lemma);
-            }
+        if let Some(proof) = contradiction.prove()
+            && let Some(explanation) = Self::of_lemmas(txns, &contradiction.claims, &proof)
+        {
             return explanation.explain_cycle(kind, &shorten(txns, proof.cycle));
         }
 
         // Describe the cycles only to collect their transactions and keys.
+        let mut explanation = Self::new(txns, &contradiction.claims);
         for cycle in &contradiction.cycles {
             explanation.describe_path(&cycle.edges);
         }
         explanation.steps.clear();
 
-        let summary = format!(
+        let mut summary = format!(
             "every order of the writes has one of {} cycles, which are too many to list.",
             contradiction.cycles.len()
         );
+        let mut readers = BTreeSet::new();
+        for claim in &contradiction.claims {
+            if let Claim::Misses { read, .. } = *claim {
+                readers.insert(txns.ambiguous_reads[read as usize].txn);
+            }
+        }
+        if !readers.is_empty() {
+            let labels = readers.iter().map(|reader| txns.label(*reader));
+            let readers = format_truncated_list(labels, MAX_LISTED);
+            summary =
+                format!("{readers} found a key empty, but with any choice of deletes, {summary}");
+        }
         let ops = explanation.evidence.clone();
         explanation.finish(kind, &ops, summary)
+    }
+
+    /// States the lemmas of a proof in full, or else without their cases. Returns `None` if even
+    /// that is too long.
+    fn of_lemmas(
+        txns: &'a Transactions<'a>,
+        claims: &'a [Claim],
+        proof: &Proof<'_>,
+    ) -> Option<Self> {
+        for omits_cases in [false, true] {
+            let mut explanation = Self {
+                omits_cases,
+                ..Self::new(txns, claims)
+            };
+            for lemma in &proof.lemmas {
+                explanation.push_lemma(lemma);
+            }
+            if explanation.case_count == 0 || explanation.steps.len() <= MAX_CASE_STEPS {
+                return Some(explanation);
+            }
+        }
+        None
     }
 
     /// Explains why a read should have observed a write.
@@ -322,6 +362,8 @@ impl<'a> Explanation<'a> {
                 let key = txns.format_key(txns.write(write).key);
                 let rest = if lemma.cases.is_empty() {
                     format!("but no delete ran between {writer} and that read")
+                } else if txns.is_delete(txns.write(write).value) {
+                    format!("so it precedes {writer}, or saw that delete or a later one")
                 } else {
                     format!("so it precedes {writer} or saw a later delete")
                 };
@@ -350,8 +392,20 @@ impl<'a> Explanation<'a> {
         }
 
         self.push_choice(lemma);
+        let first_step = self.steps.len();
+        let previous_count = self.case_count;
         for case in &lemma.cases {
             self.push_case(case);
+        }
+        if self.omits_cases && !lemma.cases.is_empty() {
+            // The transactions of the cases remain part of the evidence.
+            self.steps.truncate(first_step);
+            let cases = pluralize(self.case_count - previous_count, "case");
+            self.push(
+                &format!("{statement}, since every alternative leads to a cycle ({cases} omitted)"),
+                None,
+            );
+            return;
         }
         if !lemma.cases.is_empty() || matches!(claim, Claim::Misses { .. }) {
             self.push(&conclusion, None);

@@ -12,7 +12,7 @@
 //! ```
 //!
 //! - `transactions` indexes the writes. `direct` and `lists` resolve the reads, and find the
-//!   anomalies that need no graph.
+//!   anomalies that need no graph. `inserts` counts inserts against deletes.
 //! - `versions` infers the order of each key's versions, and `graph` the dependencies that follow.
 //! - `view` selects the edges that an isolation level constrains. `order` and `path` are the graph
 //!   algorithms on a view, and `cycle` classifies cycles.
@@ -29,6 +29,7 @@ mod direct;
 mod explain;
 mod findings;
 mod graph;
+mod inserts;
 mod lists;
 mod order;
 mod path;
@@ -91,18 +92,17 @@ pub(super) fn check(
 
     let mut findings = Findings::default();
     direct::resolve_reads(&mut txns, &mut findings);
+    inserts::count_inserts(&txns, &mut findings);
     let versions = VersionOrder::new(&mut txns, &mut findings);
     if let Some(kind) = allowed_anomaly {
         findings.allow(kind);
     }
     let graph = DependencyGraph::new(&txns, &versions);
 
-    let requested = if settings.decides_all_levels {
-        &Level::ISOLATION
-    } else {
-        std::slice::from_ref(&level)
-    };
-    let analysis = Analysis::new(&txns, &versions, &graph, findings, requested, budget);
+    let mut analysis = Analysis::new(&txns, &versions, &graph, findings, level, budget);
+    if settings.decides_all_levels {
+        analysis.decide_all_levels();
+    }
     Ok(build_report(&analysis, level).allowing(allowed_anomaly))
 }
 

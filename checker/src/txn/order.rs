@@ -9,11 +9,11 @@ use std::ops::Range;
 
 use rustc_hash::FxHashMap;
 
-use super::cycle::{Cycle, PathEdge};
+use super::cycle::{Cycle, Dependency, PathEdge};
 use super::graph::Link;
 use super::path::PathSearch;
-use super::transactions::NONE;
-use super::view::{Node, View};
+use super::transactions::{NONE, TxnId};
+use super::view::{Node, View, owner, start};
 
 /// An order of all nodes in which few edges point backwards.
 #[derive(Clone)]
@@ -217,6 +217,22 @@ impl<'a> IncrementalOrder<'a> {
 
     pub(super) fn position(&self, node: Node) -> u32 {
         self.positions[node as usize]
+    }
+
+    /// Calls `visit` with each known or added edge into a transaction, except for real-time edges.
+    /// The view must have no read-write edges.
+    pub(super) fn dependencies_of(&self, txn: TxnId, mut visit: impl FnMut(Dependency)) {
+        self.view.predecessors(start(txn), |node, link| {
+            if link != Link::Auxiliary {
+                visit(Dependency::new(owner(node), link, txn));
+            }
+        });
+        for edge in self.added.get(&start(txn)).into_iter().flatten() {
+            visit(Dependency {
+                assumption: Some(edge.assumption),
+                ..Dependency::new(owner(edge.from), edge.link, txn)
+            });
+        }
     }
 
     /// Returns the number of steps since the last call.

@@ -20,8 +20,8 @@ const MAX_SIZE: usize = 200;
 pub(super) enum Claim {
     /// The first chain precedes the second.
     Order(Chain, Chain),
-    /// The ambiguous read with this index observed a `delete` after `write`, or else preceded
-    /// `write`.
+    /// The ambiguous read with this index observed a `delete` that is `write` or follows it, or
+    /// else preceded `write`.
     Misses {
         read: u32,
         write: WriteId,
@@ -53,7 +53,9 @@ impl Claim {
                 let writer = txns.write(write).txn;
                 if let Some(delete) = delete {
                     let deleter = txns.write(delete).txn;
-                    first = Some(Dependency::new(writer, Link::WriteWrite, deleter));
+                    if delete != write {
+                        first = Some(Dependency::new(writer, Link::WriteWrite, deleter));
+                    }
                     second = Some(Dependency::new(deleter, Link::WriteRead, reader));
                 } else {
                     first = Some(Dependency::new(reader, Link::ReadWrite, writer));

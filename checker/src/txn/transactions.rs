@@ -411,6 +411,22 @@ impl<'a> Transactions<'a> {
             .collect()
     }
 
+    /// Returns the version that the transaction of a register read created, if that read was the
+    /// last one before its first write to the key.
+    pub(super) fn cursor_write(&self, read: Read) -> Option<WriteId> {
+        let micro_ops = self.micro_ops(read.txn);
+        let has_key = |op: &MicroOp| op.key == self.keys[read.key as usize];
+        let writes_key = |op: &MicroOp| has_key(op) && !op.is_read();
+        let first_write = micro_ops.iter().position(writes_key)?;
+        let cursor = micro_ops[..first_write].iter().rposition(has_key)?;
+        if cursor != read.step as usize {
+            return None;
+        }
+
+        let last_write = micro_ops.into_iter().rfind(writes_key)?;
+        self.find_own_write(read.txn, read.key, last_write.value)
+    }
+
     pub(super) fn reads_by(&self, txn: TxnId) -> &[Read] {
         let start = self.reads.partition_point(|read| read.txn < txn);
         let rest = &self.reads[start..];

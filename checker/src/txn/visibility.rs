@@ -5,9 +5,11 @@
 //! pair orders two writes, and the level holds exactly if these orders add no cycle (Biswas and
 //! Enea, "On the Complexity of Checking Transactional Consistency", 2019). Only the pairs that
 //! contradict the current topological order are added, so the cost depends on how stale reads are.
+//!
+//! This search ignores the reads that may have observed a delete. Those need the solver.
 
 use super::cycle::Dependency;
-use super::graph::Link::{self, Process, WriteRead};
+use super::graph::Link::{self, Process, WriteRead, WriteWrite};
 use super::order::{AssumedEdge, IncrementalOrder, NodeOrder};
 use super::transactions::{NONE, PlacedVersion, Read, Transactions, TxnId, WriteId};
 use super::view::{View, owner, start};
@@ -17,16 +19,16 @@ use crate::level::Level;
 /// The budget steps charged for each read.
 const STEPS_PER_READ: u64 = 4;
 /// The budget steps charged for each transaction that a search reaches.
-const STEPS_PER_VISIT: u64 = 8;
+pub(super) const STEPS_PER_VISIT: u64 = 8;
 /// The approximate memory use of an obligation, without its path.
 const OBLIGATION_BYTES: usize = 100;
 
 /// The state of an automaton at the reader.
-const READER: usize = 0;
+pub(super) const READER: usize = 0;
 /// The state at a transaction on the way to those that the reader must see.
 const BETWEEN: usize = 1;
 /// The state at a transaction that the reader must see.
-const SEEN: usize = 2;
+pub(super) const SEEN: usize = 2;
 const STATE_COUNT: usize = 3;
 
 /// The definition of a level, as an automaton that follows edges backwards from a reader.
@@ -36,6 +38,34 @@ pub(super) struct VisibilityRule {
     /// The transitions, as `(state, edge, next state)`.
     transitions: &'static [(usize, Link, usize)],
 }
+
+impl VisibilityRule {
+    /// Returns the one of [`VISIBILITY_RULES`] that defines `level`.
+    pub(super) fn of(level: Level) -> Option<Self> {
+        VISIBILITY_RULES
+            .into_iter()
+            .find(|rule| rule.level == level)
+    }
+
+    /// Returns the state after following an edge backwards, if the automaton follows it.
+    pub(super) fn next_state(self, state: usize, link: Link) -> Option<usize> {
+        self.transitions
+            .iter()
+            .find(|&&(from, edge, _)| from == state && edge == link)
+            .map(|&(_, _, next_state)| next_state)
+    }
+}
+
+/// The rule of consistent view. It depends on the version order, so only the solver can apply it.
+pub(super) const CONSISTENT_VIEW: VisibilityRule = VisibilityRule {
+    level: Level::ConsistentView,
+    transitions: &[
+        (READER, WriteRead, SEEN),
+        (READER, WriteWrite, SEEN),
+        (SEEN, WriteRead, SEEN),
+        (SEEN, WriteWrite, SEEN),
+    ],
+};
 
 /// The levels, each after those that it implies.
 pub(super) const VISIBILITY_RULES: [VisibilityRule; 7] = [
@@ -184,7 +214,7 @@ fn meet_obligation(
 
     let edge = AssumedEdge {
         from: start(txns.write(obligation.write).txn),
-        link: Link::WriteWrite,
+        link: WriteWrite,
         to: start(writer),
         assumption: id,
     };
@@ -336,13 +366,18 @@ impl Search<'_> {
         while index > 0 {
             let visit = self.visits[index];
             let to = self.visits[visit.parent].txn;
-            match path.last_mut() {
-                Some(last) if last.link == Process && visit.link == Process => last.to = to,
-                _ => path.push(Dependency::new(visit.txn, visit.link, to)),
-            }
+            extend_path(&mut path, Dependency::new(visit.txn, visit.link, to));
             index = visit.parent;
         }
         path
+    }
+}
+
+/// Appends an edge to a path, and merges consecutive edges of a session.
+pub(super) fn extend_path(path: &mut Vec<Dependency>, edge: Dependency) {
+    match path.last_mut() {
+        Some(last) if last.link == Process && edge.link == Process => last.to = edge.to,
+        _ => path.push(edge),
     }
 }
 

@@ -1,6 +1,7 @@
 //! Compares the checker with brute force on small histories, and with simulated stores on large
 //! ones.
 
+mod deletes;
 mod oracle;
 mod store;
 mod textbook;
@@ -9,7 +10,7 @@ mod verifier;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
-use rand::SeedableRng;
+use rand::{RngExt, SeedableRng};
 
 use super::cycle_search::find_any_cycle;
 use super::view::{Isolation, Precedence, Rules, View};
@@ -138,7 +139,7 @@ fn compare_with_oracle(model: ModelKind, has_deletes: bool) -> BTreeSet<AnomalyK
             if txns.len() > 5 {
                 return;
             }
-            store::add_deletes(&mut txns);
+            store::add_deletes(&mut txns, random.random_range(2..=3));
         }
 
         let history = to_history(model, &txns);
@@ -154,6 +155,7 @@ fn compare_with_oracle(model: ModelKind, has_deletes: bool) -> BTreeSet<AnomalyK
             .filter(|txn| txn.outcome != EventKind::Fail)
             .flat_map(|txn| &txn.steps)
             .any(|step| matches!(step, Step::Write(_, value) if store::visible(*value).is_some()));
+        let has_late_reads = is_list || txns.iter().any(Txn::misses_own_write);
 
         for result in &report.levels.as_ref().expect("the levels").levels {
             let level = result.level;
@@ -161,10 +163,8 @@ fn compare_with_oracle(model: ModelKind, has_deletes: bool) -> BTreeSet<AnomalyK
                 continue;
             }
 
-            let may_be_unknown = !has_reads
-                || !has_writes
-                || level == Level::CursorStability
-                || (has_deletes && !level.implies(Level::SnapshotIsolation));
+            let may_be_unknown =
+                !has_reads || !has_writes || (level == Level::CursorStability && has_late_reads);
             let agrees = match result.holds {
                 Some(holds) => holds == expected.contains(&level),
                 None => may_be_unknown,
@@ -290,6 +290,29 @@ fn exhausted_budget_is_not_a_pass() {
     let history = large_history(ModelKind::RwRegister, Reads::Latest, 1);
     let report = check_with_step_limit(ModelKind::RwRegister, Level::Serializable, &history, 100);
     assert_eq!(report.verdict(), Verdict::Unknown);
+}
+
+#[test]
+fn other_levels_take_no_steps_from_the_requested_one() {
+    let model = ModelKind::RwRegister;
+    let history = large_history(model, Reads::StaleIfReadOnly, 1);
+    let settings = Settings {
+        decides_all_levels: true,
+        ..Settings::default()
+    };
+    for level in [Level::TxnReadYourWrites, Level::Serializable] {
+        let (alone, steps) = Budget::DEFAULT.with_step_limit(u64::MAX, |budget| {
+            let report = super::check(model, level, &Settings::default(), &history, budget);
+            (
+                report.expect("well-formed"),
+                u64::MAX - budget.remaining_steps(),
+            )
+        });
+        let together = Budget::DEFAULT.with_step_limit(steps, |budget| {
+            super::check(model, level, &settings, &history, budget)
+        });
+        assert_eq!(together.expect("well-formed").verdict(), alone.verdict());
+    }
 }
 
 #[test]

@@ -44,6 +44,25 @@ impl Txn {
         self.writes(key).any(|written_value| written_value == value)
     }
 
+    /// Returns whether the transaction writes a register and then reads the value of another.
+    pub(super) fn misses_own_write(&self) -> bool {
+        let mut written_keys = Vec::new();
+        for step in &self.steps {
+            match step {
+                Step::Write(key, _) => written_keys.push(key),
+                Step::Read(key, list) => {
+                    let is_own = list
+                        .last()
+                        .is_some_and(|value| self.writes_value(*key, *value));
+                    if written_keys.contains(&key) && !is_own {
+                        return true;
+                    }
+                }
+            }
+        }
+        false
+    }
+
     /// Returns whether the transaction was acknowledged before `other` started.
     pub(super) fn precedes(&self, other: &Self) -> bool {
         self.outcome == EventKind::Ok && self.ret < other.call
@@ -63,15 +82,15 @@ pub(super) fn register_value(list: &[u32]) -> Option<u32> {
     list.last().copied().and_then(visible)
 }
 
-/// Turns about a third of the writes into deletes.
-pub(super) fn add_deletes(txns: &mut [Txn]) {
+/// Turns about one in `period` writes into deletes.
+pub(super) fn add_deletes(txns: &mut [Txn], period: u32) {
     for step in txns.iter_mut().flat_map(|txn| &mut txn.steps) {
         let values = match step {
             Step::Read(_, list) => &mut list[..],
             Step::Write(_, value) => std::slice::from_mut(value),
         };
         for value in values {
-            if *value % 3 == 0 {
+            if value.is_multiple_of(period) {
                 *value |= DELETE;
             }
         }

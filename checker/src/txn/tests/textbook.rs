@@ -12,7 +12,7 @@ use crate::report::{AnomalyKind, Verdict};
 /// Parses transactions that are separated by `;`. Each is a process, `:` and micro-operations in
 /// EDN. The transactions of a process run in order, and `|` waits for all earlier ones. `!` marks a
 /// transaction that aborts, and `~` one that stays open until the end.
-fn history(text: &str) -> (ModelKind, History) {
+pub(super) fn history(text: &str) -> (ModelKind, History) {
     let mut events = String::new();
     let mut final_events = String::new();
     for phase in text.split('|') {

@@ -107,6 +107,9 @@ impl Verifier<'_> {
             let claim = self.parse(clauses)?;
             ensure(self.is_only_possibility(&claim, scope))?;
             scope.facts.extend(claim);
+        } else if let Some((clauses, _)) = text.split_once(", since every alternative ") {
+            // The cases are omitted, so only the brute-force check of the witness covers them.
+            scope.facts.extend(self.parse(clauses)?);
         } else if let Some((clause, reason)) = text.split_once(", because ") {
             let claim = self.parse(clause)?[0];
             self.verify_write_order(claim, reason, scope)?;
@@ -155,6 +158,7 @@ impl Verifier<'_> {
         let alternatives = match *claim {
             [order] if order.kind == WriteWrite => return self.is_opposite_refuted(order, scope),
             [miss] if miss.kind == ReadWrite => self.ways_to_miss(miss.from, miss.to, miss.key),
+            [read] if read.kind == WriteRead => self.ways_to_miss(read.to, read.from, read.key),
             [delete, read] if delete.kind == WriteWrite && read.kind == WriteRead => {
                 self.ways_to_miss(read.to, delete.from, delete.key)
             }
@@ -187,7 +191,9 @@ impl Verifier<'_> {
         let mut claims = Vec::new();
         for deleter in self.deleters(reader, key) {
             let is_too_old = has_real_time && self.txns[deleter].precedes(&self.txns[writer]);
-            if !is_too_old {
+            if deleter == writer {
+                claims.push(vec![Edge::new(deleter, WriteRead, reader, key)]);
+            } else if !is_too_old {
                 claims.push(vec![
                     Edge::new(writer, WriteWrite, deleter, key),
                     Edge::new(deleter, WriteRead, reader, key),
@@ -221,15 +227,21 @@ impl Verifier<'_> {
             pairs().any(|(edge, next)| edge.kind == ReadWrite && next.kind == ReadWrite);
         match read_write_count {
             0 => !kinds.contains(&WriteRead) || level.implies(Level::ReadCommitted),
-            1 => self.forbids_missed_write(&kinds) || level.implies(Level::ConsistentView),
+            1 => self.forbids_missed_write(cycle) || level.implies(Level::ConsistentView),
             _ if has_adjacent_read_writes => level.implies(Level::RepeatableRead),
             _ => level.implies(Level::RepeatableRead) || level.implies(Level::SnapshotIsolation),
         }
     }
 
     /// Returns whether a visibility guarantee forbids a cycle with one read-write edge.
-    fn forbids_missed_write(&self, kinds: &[EdgeKind]) -> bool {
-        let weakest = match kinds {
+    fn forbids_missed_write(&self, cycle: &[Edge]) -> bool {
+        let mut kinds: Vec<EdgeKind> = cycle.iter().map(|edge| edge.kind).collect();
+        while kinds.last() != Some(&ReadWrite) {
+            kinds.rotate_left(1);
+        }
+
+        let weakest = match kinds[..] {
+            [WriteWrite, ReadWrite] if cycle[0].key == cycle[1].key => Level::CursorStability,
             [WriteRead, ReadWrite] => Level::MonotonicAtomicView,
             [Process, ReadWrite] => Level::TxnReadYourWrites,
             [WriteRead, Process, ReadWrite] => Level::TxnMonotonicReads,

@@ -9,6 +9,8 @@
 //! This draws every sound conclusion from the view's edges. For example, real-time order determines
 //! the order of two writes exactly at the levels that include real-time edges.
 
+mod deletes;
+
 use std::cmp::Reverse;
 
 use rustc_hash::FxHashMap;
@@ -20,6 +22,7 @@ use super::proof::{Assumption, Claim, Contradiction, Refutation};
 use super::transactions::{INITIAL, NONE, Read, Transactions, TxnId, WriteId};
 use super::versions::{Chain, VersionOrder};
 use super::view::{Isolation, Precedence, View, start};
+use super::visibility::VisibilityRule;
 use crate::budget::{Budget, Exhausted};
 use crate::level::Level;
 
@@ -35,11 +38,12 @@ pub(super) enum Failure {
 }
 
 /// Succeeds if some version order adds no cycle to the `view` of `level`, of which `order` is a
-/// topological order.
+/// topological order. Below snapshot isolation, `ignores_deletes` skips the ambiguous reads.
 pub(super) fn solve(
     txns: &Transactions<'_>,
     versions: &VersionOrder,
     level: Level,
+    ignores_deletes: bool,
     view: View<'_>,
     order: NodeOrder,
     budget: &Budget<'_>,
@@ -48,10 +52,13 @@ pub(super) fn solve(
         txns,
         view,
         level,
+        ignores_deletes,
         budget,
         order: IncrementalOrder::new(view, order),
         readers: FxHashMap::default(),
         neighbors: FxHashMap::default(),
+        overwrites: FxHashMap::default(),
+        final_writes: FxHashMap::default(),
         assumptions: Vec::new(),
         bytes: 0,
     };
@@ -62,10 +69,19 @@ pub(super) fn solve(
         }
     }
 
+    let has_obligations = view.rules.isolation < Isolation::Snapshot && !ignores_deletes;
+    if has_obligations {
+        for (id, write) in (0..).zip(&txns.writes).filter(|(_, write)| write.is_final) {
+            solver.final_writes.insert((write.txn, write.key), id);
+        }
+    }
+
+    // The visibility levels allow lost updates, so they may break chains.
+    let keeps_chains = VisibilityRule::of(level).is_none();
     let mut keys: Vec<_> = versions
         .keys
         .iter()
-        .filter(|key| !key.others.is_empty())
+        .filter(|key| keeps_chains && !key.others.is_empty())
         .map(|key| (key.initial, key.others.clone()))
         .collect();
 
@@ -77,6 +93,8 @@ pub(super) fn solve(
         }
         if view.rules.isolation >= Isolation::Snapshot {
             solver.place_ambiguous_reads()?;
+        } else if has_obligations {
+            solver.meet_obligations()?;
         } else if level == Level::ConsistentView {
             solver.probe_reads(versions)?;
         }
@@ -91,12 +109,17 @@ struct Solver<'a> {
     txns: &'a Transactions<'a>,
     view: View<'a>,
     level: Level,
+    ignores_deletes: bool,
     budget: &'a Budget<'a>,
     order: IncrementalOrder<'a>,
     /// The readers of each version. Empty if the view has no read-write edges.
     readers: FxHashMap<WriteId, Vec<TxnId>>,
-    /// For consistent view, the assumption that says which chain follows a version of a key.
+    /// Below snapshot isolation, the assumption that says which chain follows a version of a key.
     neighbors: FxHashMap<(u32, WriteId), u32>,
+    /// The versions that each transaction overwrites. Empty unless [`deletes`] needs it.
+    overwrites: FxHashMap<TxnId, Vec<deletes::Overwrite>>,
+    /// The version that a transaction created of a key. Empty unless [`deletes`] needs it.
+    final_writes: FxHashMap<(TxnId, u32), WriteId>,
     assumptions: Vec<Assumption>,
     /// The approximate size of the assumptions and their edges.
     bytes: usize,
@@ -128,6 +151,7 @@ impl Solver<'_> {
 
         // A probe can follow only the edges that have been added.
         let needs_edges = self.level == Level::ConsistentView
+            && self.ignores_deletes
             && self
                 .neighbor(key, earlier.last)
                 .is_none_or(|(_, chain)| chain != later);
@@ -214,7 +238,8 @@ impl Solver<'_> {
         self.spend(txns.ambiguous_reads.len() as u64)
     }
 
-    /// Returns the reasons why an ambiguous read may lack the value of `write`, the nearest last.
+    /// Returns the reasons why an ambiguous read may lack the value of `write`, the first to try
+    /// last.
     fn ways_to_miss(&self, index: u32, read: Read, write: WriteId) -> Vec<Claim> {
         let txns = self.txns;
         let may_follow_write = |delete: &WriteId| {
@@ -229,11 +254,17 @@ impl Solver<'_> {
         // The read may also precede the write.
         deletes.push(None);
 
-        let read_position = self.order.position(start(read.txn));
-        deletes.sort_by_key(|delete| {
-            let position = self.commit_position(delete.unwrap_or(write));
-            Reverse(position.abs_diff(read_position))
-        });
+        if self.view.rules.isolation >= Isolation::Snapshot {
+            let read_position = self.order.position(start(read.txn));
+            deletes.sort_by_key(|delete| {
+                let position = self.commit_position(delete.unwrap_or(write));
+                Reverse(position.abs_diff(read_position))
+            });
+        } else {
+            deletes.sort_by_cached_key(|delete| {
+                Reverse(delete.map(|delete| self.delete_rank(delete, write, read)))
+            });
+        }
 
         deletes
             .into_iter()

@@ -4,6 +4,8 @@
 //! anomalies. A graph without a cycle is not enough for that, because it lacks the edges between
 //! versions whose order is not known.
 
+mod schedule;
+
 use std::borrow::Cow;
 
 use super::cycle::{Class, Cycle, Shape};
@@ -17,47 +19,55 @@ use super::solver::{Failure, solve};
 use super::transactions::Transactions;
 use super::versions::VersionOrder;
 use super::view::{Isolation, Precedence, Rules, View};
-use super::visibility::{VISIBILITY_RULES, VisibilityRule, find_missed_write};
+use super::visibility::{VisibilityRule, find_missed_write};
 use crate::budget::{Budget, Exhausted};
 use crate::level::Level;
 use crate::report::AnomalyKind;
 
-/// The step limit for the first attempt at each level, which decides most small histories.
-const FIRST_STEPS: u64 = 2_000_000;
 /// The steps per transaction that it takes to start a search.
 const SETUP_STEPS: u64 = 30;
-/// The factor by which the step limit grows between attempts.
-const GROWTH: u64 = 8;
-/// The number of session guarantees.
-const SESSION_GUARANTEES: u64 = 4;
-
 /// The step limit for one cycle search. It allows trying every start in all but huge graphs.
 const CYCLE_STEPS: u64 = 1_000_000;
 
 const STRICT: Rules = Rules::new(Isolation::Serializable, Precedence::RealTime);
-const COMMITTED: Rules = Rules::new(Isolation::Committed, Precedence::None);
 
 /// A level to prove, and the view that must stay acyclic for that.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq)]
 struct Goal {
     level: Level,
     rules: Rules,
+    /// Whether the search skips ambiguous reads. If there are any, it can only refute the level.
+    ignores_deletes: bool,
 }
 
-/// Returns the levels that need the solver, strongest first, with their views.
-fn solver_goals() -> impl Iterator<Item = Goal> {
-    let strong = Rules::all()
-        .rev()
-        .filter(|rules| rules.isolation >= Isolation::Snapshot)
-        .map(|rules| Goal {
-            level: rules.level(),
+impl Goal {
+    fn new(level: Level, rules: Rules) -> Self {
+        Self {
+            level,
             rules,
-        });
-    let weak = [Level::ConsistentView, Level::CursorStability].map(|level| Goal {
-        level,
-        rules: COMMITTED,
-    });
-    strong.chain(weak)
+            ignores_deletes: false,
+        }
+    }
+
+    /// Returns the goal that ignores deletes, for a level below snapshot isolation.
+    fn weak(level: Level) -> Self {
+        let precedence = if level.implies(Level::StrongSessionReadCommitted) {
+            Precedence::Process
+        } else {
+            Precedence::None
+        };
+        Self {
+            level,
+            rules: Rules::new(Isolation::Committed, precedence),
+            ignores_deletes: true,
+        }
+    }
+
+    /// Returns whether the level requires all edges of the view. If not, the goal can prove the
+    /// level, but cannot refute it.
+    fn can_refute(self) -> bool {
+        self.level.implies(self.rules.level())
+    }
 }
 
 /// The state of the decision for all levels.
@@ -66,8 +76,8 @@ pub(super) struct Analysis<'a> {
     pub(super) versions: &'a VersionOrder,
     pub(super) graph: &'a DependencyGraph,
     pub(super) findings: Findings,
-    /// The levels that may use the whole budget.
-    requested: &'a [Level],
+    /// The level that is decided first, and may use the whole budget.
+    requested: Level,
     budget: &'a Budget<'a>,
     /// An order of the view with all edges.
     order: NodeOrder,
@@ -81,20 +91,20 @@ struct Progress {
     examined: Vec<(Rules, bool)>,
     /// The levels whose cycles are ruled out. They hold unless they forbid a direct anomaly.
     proven: Vec<Level>,
-    /// The levels whose search has ended, even if it did not decide them.
-    finished: Vec<Level>,
+    /// The goals whose search has ended, even if it did not decide their level.
+    finished: Vec<Goal>,
     /// The levels whose check ran out of a resource.
     exhausted: Vec<(Level, Exhausted)>,
 }
 
 impl<'a> Analysis<'a> {
-    /// Decides all levels. The `requested` ones may use the whole budget.
+    /// Decides the `requested` level, and those of the others that take few steps.
     pub(super) fn new(
         txns: &'a Transactions<'a>,
         versions: &'a VersionOrder,
         graph: &'a DependencyGraph,
         findings: Findings,
-        requested: &'a [Level],
+        requested: Level,
         budget: &'a Budget<'a>,
     ) -> Self {
         let order = NodeOrder::new(View {
@@ -123,66 +133,7 @@ impl<'a> Analysis<'a> {
             self.search_cycles(rules);
         }
 
-        self.try_all_levels(FIRST_STEPS);
-        let steps = 2 * (FIRST_STEPS + SETUP_STEPS * u64::from(self.txns.len()));
-        if self.requested.len() > 1 {
-            self.try_all_levels(steps);
-        }
-
-        for &level in self.requested.iter().rev() {
-            self.decide(level, steps);
-        }
-
-        // The weakest violated level says most about a bug.
-        let is_violated = |level: &Level| self.findings.violates(*level);
-        if self.requested.iter().any(is_violated) {
-            self.try_all_levels(steps);
-        }
-    }
-
-    fn try_all_levels(&mut self, steps: u64) {
-        for goal in solver_goals() {
-            self.solve(goal, steps);
-        }
-
-        for rule in VISIBILITY_RULES {
-            // The session guarantees share the steps of one level.
-            let share = if Level::ReadAtomic.implies(rule.level) {
-                steps
-            } else {
-                steps / SESSION_GUARANTEES
-            };
-            self.search_missed_writes(rule, share);
-        }
-    }
-
-    /// Spends the budget on one level. A stronger level leaves fewer orders to try, and is often
-    /// much faster to prove, so those get most of each round.
-    fn decide(&mut self, level: Level, mut steps: u64) {
-        for rule in VISIBILITY_RULES {
-            if rule.level == level {
-                self.search_missed_writes(rule, u64::MAX);
-            }
-        }
-
-        while self.is_open(level) && self.budget.try_spend(1) {
-            let goals: Vec<Goal> = solver_goals()
-                .filter(|goal| implies(goal.level, level) && self.is_solvable(*goal))
-                .collect();
-            steps = if goals.len() > 1 {
-                steps.saturating_mul(GROWTH)
-            } else {
-                u64::MAX
-            };
-
-            for (index, goal) in goals.into_iter().enumerate() {
-                let share = if index == 0 { steps } else { steps / GROWTH };
-                self.solve(goal, share);
-            }
-            if steps == u64::MAX {
-                break;
-            }
-        }
+        self.decide_requested_level();
     }
 
     /// Returns whether `level` holds.
@@ -200,9 +151,6 @@ impl<'a> Analysis<'a> {
         }
         if self.is_proven(level) {
             return Ok(true);
-        }
-        if !self.txns.ambiguous_reads.is_empty() && self.state.finished.contains(&level) {
-            return Err("it is not known which reads observed which deletes");
         }
 
         for &(attempted_level, resource) in self.state.exhausted.iter().rev() {
@@ -276,19 +224,19 @@ impl<'a> Analysis<'a> {
         }
     }
 
-    /// Records that a search found no violation. Those for weak levels ignore ambiguous reads.
-    fn record_success(&mut self, level: Level) {
-        self.state.finished.push(level);
-        if self.txns.ambiguous_reads.is_empty() || level.implies(Level::SnapshotIsolation) {
-            self.state.proven.push(level);
+    /// Records that a search found no violation.
+    fn record_success(&mut self, goal: Goal) {
+        self.state.finished.push(goal);
+        if !goal.ignores_deletes || self.txns.ambiguous_reads.is_empty() {
+            self.state.proven.push(goal.level);
         }
     }
 
     fn is_solvable(&self, goal: Goal) -> bool {
-        let Goal { level, rules } = goal;
+        let Goal { level, rules, .. } = goal;
         self.is_open(level)
             && self.is_acyclic(rules) == Some(true)
-            && !self.state.finished.contains(&level)
+            && !self.state.finished.contains(&goal)
             && !self.state.exhausted.contains(&(level, Exhausted::Memory))
     }
 
@@ -376,14 +324,14 @@ impl<'a> Analysis<'a> {
         let view = self.view(Rules::new(Isolation::Committed, precedence));
         let order = self.committed_order(precedence);
         let is_requested =
-            self.requested.contains(&Level::ConsistentView) && precedence == Precedence::None;
+            self.requested == Level::ConsistentView && precedence == Precedence::None;
         let steps = if is_requested { u64::MAX } else { CYCLE_STEPS };
 
         let result = self
             .budget
             .with_step_limit(steps, |budget| find_g_single(view, &order, budget));
         if result.cycle.is_none() && result.is_exhaustive && self.versions.is_total() {
-            self.record_success(Level::ConsistentView);
+            self.record_success(Goal::weak(Level::ConsistentView));
         }
         result.cycle
     }
@@ -397,7 +345,7 @@ impl<'a> Analysis<'a> {
 
     /// Searches for a version order under which the view of `goal` is acyclic.
     fn solve(&mut self, goal: Goal, steps: u64) {
-        let Goal { level, rules } = goal;
+        let Goal { level, rules, .. } = goal;
         if !self.is_solvable(goal) {
             return;
         }
@@ -409,19 +357,31 @@ impl<'a> Analysis<'a> {
         let view = self.view(rules);
         let order = if rules == STRICT {
             self.order.clone()
+        } else if rules.isolation == Isolation::Committed && !goal.ignores_deletes {
+            self.committed_order(rules.precedence).into_owned()
         } else {
             NodeOrder::new(view)
         };
         let result = self.budget.with_step_limit(steps, |budget| {
-            solve(self.txns, self.versions, level, view, order, budget)
+            solve(
+                self.txns,
+                self.versions,
+                level,
+                goal.ignores_deletes,
+                view,
+                order,
+                budget,
+            )
         });
 
         match result {
-            Ok(()) => self.record_success(level),
+            Ok(()) => self.record_success(goal),
             Err(Failure::Exhausted(resource)) => self.state.exhausted.push((level, resource)),
             Err(Failure::Contradiction(contradiction)) => {
-                self.state.finished.push(level);
-                self.report_contradiction(goal, &contradiction);
+                self.state.finished.push(goal);
+                if goal.can_refute() {
+                    self.report_contradiction(goal, &contradiction);
+                }
             }
         }
     }
@@ -447,6 +407,8 @@ impl<'a> Analysis<'a> {
         let is_lost_update = goal.level == Level::CursorStability && !self.versions.has_late_reads;
         let (kind, weakest) = if is_lost_update {
             (AnomalyKind::LostUpdate, goal.level)
+        } else if VisibilityRule::of(goal.level).is_some() {
+            (missed_write_kind(goal.level), goal.level)
         } else {
             (class.kind(), class.weakest_level())
         };
@@ -458,13 +420,8 @@ impl<'a> Analysis<'a> {
 
     fn search_missed_writes(&mut self, rule: VisibilityRule, steps: u64) {
         let level = rule.level;
-        let (kind, precedence) = if Level::ReadAtomic.implies(level) {
-            (AnomalyKind::FracturedRead, Precedence::None)
-        } else {
-            (AnomalyKind::StaleRead, Precedence::Process)
-        };
-        let rules = Rules::new(Isolation::Committed, precedence);
-        if !self.is_solvable(Goal { level, rules }) {
+        let goal = Goal::weak(level);
+        if !self.is_solvable(goal) {
             return;
         }
         if let Err(resource) = self.pay_for_setup(steps) {
@@ -472,19 +429,30 @@ impl<'a> Analysis<'a> {
             return;
         }
 
-        let view = self.view(rules);
-        let order = self.committed_order(precedence).into_owned();
+        let view = self.view(goal.rules);
+        let order = self.committed_order(goal.rules.precedence).into_owned();
         let result = self.budget.with_step_limit(steps, |budget| {
             find_missed_write(self.txns, view, order, rule, budget)
         });
 
         match result {
-            Ok(None) => self.record_success(level),
+            Ok(None) => self.record_success(goal),
             Ok(Some(missed_write)) => {
+                self.state.finished.push(goal);
+                let kind = missed_write_kind(level);
                 let explain = || Explanation::of_missed_write(self.txns, kind, &missed_write);
                 self.findings.push_with(kind, level, explain);
             }
             Err(resource) => self.state.exhausted.push((level, resource)),
         }
+    }
+}
+
+/// Returns the anomaly that violates a visibility level.
+fn missed_write_kind(level: Level) -> AnomalyKind {
+    if Level::ReadAtomic.implies(level) {
+        AnomalyKind::FracturedRead
+    } else {
+        AnomalyKind::StaleRead
     }
 }
