@@ -135,11 +135,11 @@ fn compare_with_oracle(model: ModelKind, has_deletes: bool) -> BTreeSet<AnomalyK
     for_every_nth_case(stride, |seed, random| {
         let mut txns = small_history(random);
         if has_deletes {
+            store::add_deletes(&mut txns, random.random_range(2..=3));
             // Each empty read multiplies the work of the oracle.
-            if txns.len() > 5 {
+            if txns.len() > 5 || oracle::count_variants(&txns) > 256 {
                 return;
             }
-            store::add_deletes(&mut txns, random.random_range(2..=3));
         }
 
         let history = to_history(model, &txns);

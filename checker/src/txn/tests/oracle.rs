@@ -41,6 +41,20 @@ pub(super) fn satisfied_levels(txns: &[Txn], is_list: bool, levels: &[Level]) ->
         .collect()
 }
 
+/// Returns the number of ways to match the empty reads of a history with versions.
+pub(super) fn count_variants(txns: &[Txn]) -> usize {
+    txns.iter()
+        .filter(|txn| txn.outcome == EventKind::Ok)
+        .flat_map(|txn| &txn.steps)
+        .map(|step| match step {
+            Step::Read(key, list) if register_value(list).is_none() => {
+                empty_results(txns, *key).count()
+            }
+            _ => 1,
+        })
+        .product()
+}
+
 /// Returns a variant of the history for each way to match its empty reads with versions.
 fn resolve_empty_reads(txns: &[Txn]) -> Vec<Vec<Txn>> {
     let mut variants = vec![txns.to_vec()];
