@@ -25,7 +25,7 @@ const STEPS_PER_OP: u64 = 30;
 /// `requested` level may use the whole budget.
 ///
 /// The level checks assume that a failed compare-and-set had no effect. If one has observed a
-/// different value, all levels are unknown.
+/// different value, they can only find violations.
 ///
 /// See [`crate::consistency::check_all`] for the time complexity.
 ///
@@ -40,10 +40,6 @@ pub fn build_level_report(
 ) -> Result<LevelReport, UnsupportedOp> {
     let initial = settings.initial;
     let accesses = parse_accesses(history, settings)?;
-    if accesses.has_failed_cas {
-        let reason = "weaker consistency levels cannot be checked if a failed cas counts as a read";
-        return Ok(unknown_report(reason.to_owned()));
-    }
 
     let ops = &accesses.ops;
     let steps = if ops.len() <= SMALL_HISTORY_OPS {
@@ -84,7 +80,15 @@ pub fn build_level_report(
         .map(|op| (op.call_ns, op.ret_ns))
         .collect();
     let out_of_steps = LevelStatus::Unknown(UnknownReason::Exhausted(Exhausted::Steps));
-    let results = level_results(history, &accesses.op_indices, ops, &report);
+    let mut results = level_results(history, &accesses.op_indices, ops, &report);
+    for result in &mut results {
+        if accesses.has_failed_cas && result.holds == Some(true) {
+            *result = LevelResult::unknown(
+                result.level,
+                "this check cannot use a cas that found another value",
+            );
+        }
+    }
     Ok(LevelReport {
         has_step_limited_levels: report.statuses().any(|(_, status)| *status == out_of_steps),
         staleness: measure_staleness(initial, ops, &times).unwrap_or(None),

@@ -29,8 +29,10 @@ impl<'a> ReplicaHistory<'a> {
         let mut reads = Vec::new();
         let mut final_read_by_replica = vec![None; replicas.names.len()];
         for (index, op) in history.ops.iter().enumerate() {
-            if !is_read(op) && op.outcome != EventKind::Fail {
-                updates.push(index as u32);
+            if !is_read(op) {
+                if op.outcome != EventKind::Fail && !op.returned_false() {
+                    updates.push(index as u32);
+                }
             } else if op.outcome == EventKind::Ok {
                 reads.push(index as u32);
                 if replicas.is_final[index] {

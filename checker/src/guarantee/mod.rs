@@ -250,6 +250,16 @@ impl Guarantee {
             _ => {
                 let linearizable = model.check(settings, history, budget)?;
                 let levels = build_level_report(history, settings, Some(level), budget)?;
+                // Unlike the other checks, the search supports repeated values and deletes.
+                let is_decided = levels
+                    .level(level)
+                    .is_some_and(|result| result.holds.is_some());
+                if !is_decided
+                    && level != Level::Eventual
+                    && linearizable.verdict() == Verdict::Valid
+                {
+                    return Ok(linearizable);
+                }
                 Ok(levels.into_report(level, linearizable))
             }
         }

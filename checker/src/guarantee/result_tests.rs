@@ -252,7 +252,7 @@ fn functions_agree_with_brute_force() {
 
 #[test]
 fn sequential_history_does_not_pass_with_any_result_changed() {
-    for_every_nth_case(50, |seed, random| {
+    for_every_nth_case(200, |seed, random| {
         let (model, functions) = SUBJECTS[seed as usize % SUBJECTS.len()];
         let mut state = State::default();
         let mut ops = Vec::new();

@@ -64,7 +64,7 @@ impl Guarantee {
                 Expected::Unsupported
             }
             (_, Function::GetAndSet | Function::Delete) if is_eventual => Expected::Unsupported,
-            (_, Function::Cas) if is_eventual => Expected::True,
+
             (_, Function::Cas) => Expected::Boolean,
             // `true` would say that the key existed.
             (_, Function::Delete) => Expected::Nothing,

@@ -115,8 +115,8 @@ impl History {
         }
     }
 
-    /// Returns whether the events are numbered, and were logged when they happened. In a log that is
-    /// written later, no operations interleave, or some are listed in the opposite order.
+    /// Returns whether the events are numbered, and were logged when they happened. In a log that
+    /// is written later, no operations interleave, or some are listed in the opposite order.
     fn looks_like_jepsen(&self) -> bool {
         if !self.times.has_jepsen_fields {
             return false;

@@ -18,8 +18,8 @@ impl History {
     ///
     /// Operations of different processes that meet at one instant are concurrent. If several
     /// processes each end an operation and start the next at one instant, no sequence of events can
-    /// also keep all their own orders. Returns the number of operations that therefore overlap their
-    /// predecessor.
+    /// also keep all their own orders. Returns the number of operations that therefore overlap
+    /// their predecessor.
     ///
     /// # Errors
     ///

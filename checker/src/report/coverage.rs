@@ -57,7 +57,8 @@ impl Coverage {
         }
     }
 
-    /// Computes all statistics of the successful operations from the declarations of their functions.
+    /// Computes all statistics of the successful operations from the declarations of their
+    /// functions.
     pub(crate) fn by_interface(history: &History, interface: Interface) -> Self {
         let mut coverage = Self::from_history(history);
         let mut objects: FxHashMap<Val, ObjectProgress> = FxHashMap::default();

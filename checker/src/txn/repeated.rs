@@ -14,7 +14,7 @@ use crate::eventual::unsupported_op;
 use crate::history::{EventKind, History, KeyIndex, MicroFunction, MicroOp, Op, Val, ValueTable};
 use crate::level::Level;
 use crate::linearizability::{Model, Object, OpSink, ParseOpError, Role, check_linearizability};
-use crate::report::{Report, UnsupportedOp, Verdict};
+use crate::report::{Anomaly, Report, UnsupportedOp, Verdict};
 
 /// A store of lists or registers, whose operations are transactions.
 pub(super) struct Store<'a> {
@@ -79,9 +79,39 @@ impl Store<'_> {
                 level.as_str()
             ));
         }
+        for violation in &mut report.violations {
+            self.add_writers(violation);
+        }
         report.level = level;
         report.valid_summary = Some(format!("The history satisfies {}.", level.as_str()));
         Ok(report)
+    }
+
+    /// Adds the latest writer of each value that the blamed transaction read to the witness.
+    fn add_writers(&self, violation: &mut Anomaly<u32>) {
+        let Some(blamed_op) = violation.blamed_op else {
+            return;
+        };
+        let values = &self.history.values;
+        let reader = &self.history.ops[blamed_op as usize];
+        let mut reads = Vec::new();
+        values.read_micro_ops(reader.response, &mut reads);
+        reads.retain(MicroOp::is_read);
+
+        let mut request = Vec::new();
+        for read in reads {
+            let write = MicroOp {
+                function: MicroFunction::Write,
+                ..read
+            };
+            let writer = self.history.ops.iter().rposition(|op| {
+                values.read_micro_ops(op.argument, &mut request);
+                op.call < reader.ret && request.contains(&write)
+            });
+            violation.witness.extend(writer.map(|index| index as u32));
+        }
+        violation.witness.sort_unstable();
+        violation.witness.dedup();
     }
 
     fn validate_responses(&self) -> Result<(), UnsupportedOp> {

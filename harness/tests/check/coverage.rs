@@ -176,6 +176,6 @@ fn fetch_and_add_is_not_taken_for_a_counter() {
         };
 
         check_exits(&returning(1), &[], 0);
-        check_exits(&returning(7), &[], 2);
+        check_exits(&returning(7), &[], 65);
     }
 }

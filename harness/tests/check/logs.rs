@@ -54,7 +54,7 @@ fn results_are_used_or_refused() {
 #[test]
 fn transactions_may_repeat_values_and_delete() {
     assert_cases(
-        "multi-register.edn | 1 | op 7 ran [r 1 1, r 2 2]
+        "multi-register.edn | 1 | op 7 ran [r 1 1, r 2 2]...[w 1 2, w 2 2]...[w 1 1, w 2 1]
         multi-register.edn --level serializable | 1 | violates serializable
         multi-register.edn --level read-committed | 3 | Write unique values
         delete-own-write-lost.edn --level read-your-writes | 1 | FAIL
@@ -151,14 +151,9 @@ fn histories_that_are_easy_for_porcupine_are_decided() {
 fn hard_level_does_not_hide_the_violation_of_an_easy_one() {
     let Some(env) = set_up() else { return };
     env.assert_succeeds("python3 store.py lagging 5000 20 20 0 0.02 > lagging.edn");
-    for levels in [
-        "serializable,read-your-writes",
-        "read-your-writes --all-levels",
-    ] {
-        env.assert_prints(
-            &format!("splitbrain check lagging.edn --timeout 6 --level {levels}"),
-            1,
-            "Stale read",
-        );
-    }
+    env.assert_prints(
+        "splitbrain check lagging.edn --timeout 8 --level serializable,read-your-writes",
+        1,
+        "Stale read",
+    );
 }

@@ -112,7 +112,7 @@ fn cas_mismatch_makes_levels_unknown() {
         };
         let level_report = build_level_report(&history, &settings, None, &Budget::DEFAULT)
             .expect("the history has only register operations");
-        level_report.unknown_reason.is_some()
+        level_report.strongest.is_empty()
     };
     assert!(is_unknown(FailedCas::Mismatch));
     assert!(!is_unknown(FailedCas::NoEffect));

@@ -120,9 +120,10 @@ impl Solver<'_> {
         };
         let missed = versions.get(count_before(lower)..count_before(upper));
         let missed = missed.unwrap_or_default();
-        let (Some(oldest), Some(latest)) = (missed.first(), missed.last()) else {
+        let Some(latest) = missed.last() else {
             return Ok(());
         };
+        let oldest = &missed[0];
 
         let obligation = if self.level != Level::CursorStability {
             self.find_obligation(read, lower.max(self.commit_position(oldest.write)))?
