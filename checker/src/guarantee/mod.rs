@@ -32,7 +32,7 @@ use crate::level::Level;
 use crate::models::set::eventual::ConflictPolicy;
 use crate::models::{ModelKind, Settings, container, counter, grow_set, register, set};
 use crate::report::{
-    Anomaly, AnomalyKind, Coverage, LevelReport, LevelResult, Report, UnsupportedOp,
+    Anomaly, AnomalyKind, Coverage, LevelReport, LevelResult, Report, UnsupportedOp, Verdict,
 };
 use crate::txn;
 

@@ -148,7 +148,7 @@ impl Call {
             _ if matches!(self.function, "offer" | "push_back") => {}
             Value::Bool(flag) => outputs.push(json!(!flag)),
             Value::Number(number) => {
-                outputs.extend([Value::Null, json!(number.as_i64().unwrap() + 1)])
+                outputs.extend([Value::Null, json!(number.as_i64().unwrap() + 1)]);
             }
             _ => {}
         }

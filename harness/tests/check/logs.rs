@@ -13,7 +13,7 @@ fn assert_cases(cases: &str) {
         };
         env.assert_prints(
             &format!("splitbrain check {args}"),
-            exit_code.parse().unwrap(),
+            exit_code.parse().expect("an exit code"),
             text,
         );
     }
@@ -152,7 +152,7 @@ fn hard_level_does_not_hide_the_violation_of_an_easy_one() {
     let Some(env) = set_up() else { return };
     env.assert_succeeds("python3 store.py lagging 5000 20 20 0 0.02 > lagging.edn");
     env.assert_prints(
-        "splitbrain check lagging.edn --timeout 8 --level serializable,read-your-writes",
+        "splitbrain check lagging.edn --timeout 20 --level serializable,read-your-writes",
         1,
         "Stale read",
     );

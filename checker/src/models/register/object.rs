@@ -69,11 +69,11 @@ impl Registers {
                     from: recorded.response,
                     to: recorded.argument,
                     succeeded: Some(true),
-                })
+                });
             }
             Some(Function::GetAndSet) => sink.push_by_outcome(ModelOp::Write(recorded.argument)),
             Some(Function::Delete) if recorded.argument == Val::NULL => {
-                sink.push_by_outcome(ModelOp::Write(self.model.initial))
+                sink.push_by_outcome(ModelOp::Write(self.model.initial));
             }
             Some(Function::Delete) => {
                 let argument = history.values.display(recorded.argument);
