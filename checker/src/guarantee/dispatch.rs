@@ -2,6 +2,7 @@
 
 use rustc_hash::FxHashSet;
 
+use super::Guarantee;
 use super::duplicates::report_duplicate;
 use crate::budget::Budget;
 use crate::eventual::check_each_key;
@@ -79,6 +80,12 @@ impl ModelKind {
         history: &History,
         budget: &Budget<'_>,
     ) -> Result<Option<Anomaly<u32>>, UnsupportedOp> {
+        let guarantee = Guarantee {
+            model: self,
+            level: self.default_level(),
+        };
+        guarantee.validate_results(history)?;
+
         let result = match self {
             // Only the complete history shows whether a result is an offset or an echo.
             Self::Log => check_linearizability(&Logs::default(), history, budget, false),

@@ -122,6 +122,11 @@ impl History {
             return false;
         }
 
+        // Hand-written test histories have arbitrary times.
+        if self.validate_times().is_err() {
+            return true;
+        }
+
         let mut is_interleaved = false;
         // The operation that started last in time.
         let mut latest: Option<&Op> = None;

@@ -74,6 +74,7 @@ fn clock_that_runs_backwards_is_refused() {
     ];
     let error = events(&log, "").sort_by_time().unwrap_err();
     assert_eq!(error.line, 3);
+    assert_eq!(events(&log, ":index 0").time_order(), TimeOrder::Jepsen(3));
 }
 
 #[test]
