@@ -47,10 +47,7 @@ impl Guarantee {
                 return Err(unsupported_op(op, &message));
             }
 
-            // Branchless, because the mix of reads and updates is unpredictable.
-            let needs_acknowledgement = expected != Expected::Value;
-            let is_echo = op.response == op.argument;
-            let has_own_result = needs_acknowledgement & !is_echo;
+            let has_own_result = expected != Expected::Value && op.response != op.argument;
             if has_own_result && !is_understood(history, op, expected) {
                 return Err(self.unused_result(history, op, expected));
             }

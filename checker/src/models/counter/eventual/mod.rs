@@ -369,7 +369,10 @@ impl<'a> CounterChecker<'a> {
         };
 
         let has_update = self.attempted != DeltaSum::default();
-        let observations = Observations::new(self.history, self.reads, has_update);
+        let mut observations = Observations::new(self.history, self.reads, has_update);
+        if self.acknowledged == DeltaSum::default() {
+            observations = observations.without_results("nothing was added");
+        }
         let sum = self.acknowledged.sum();
         Report {
             noun: "counter",

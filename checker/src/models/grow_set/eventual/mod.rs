@@ -368,7 +368,7 @@ impl<'a> GrowSetChecker<'a> {
             stats.insert("stable_latency_ms", latency);
         }
 
-        Report {
+        let mut report = Report {
             noun: "set",
             object_count: 1,
             checked_ops: self.history.ops.len(),
@@ -380,7 +380,11 @@ impl<'a> GrowSetChecker<'a> {
             )),
             stats,
             ..Report::from_violations(violations)
+        };
+        if acknowledged == 0 {
+            report.discard_results("no element was acknowledged");
         }
+        report
     }
 }
 

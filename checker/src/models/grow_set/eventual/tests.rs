@@ -254,6 +254,15 @@ fn verdict_is_unknown_without_usable_reads() {
 }
 
 #[test]
+fn history_without_an_acknowledged_add_is_untested() {
+    let mut history = TestHistory::new();
+    history.info("n0", "add", 1);
+    let result = check_with_final_reads(history, &[&[1], &[1]]);
+    assert_eq!(result.verdict(), Verdict::Unknown);
+    assert!(result.is_untested, "{result:?}");
+}
+
+#[test]
 fn latency_quantiles_cover_all_stable_elements() {
     let mut history = TestHistory::new();
     for element in 1..=100 {
