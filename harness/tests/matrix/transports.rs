@@ -171,7 +171,8 @@ fn every_command_works_with_every_transport() {
 #[test]
 fn crash_points_work_with_every_transport() {
     let Some(env) = set_up() else { return };
-    let args = format!("{CONTROL} --crash-points=3 --rate 60");
+    // A machine without power is silent, so the only client must give up before the run ends.
+    let args = format!("{CONTROL} --crash-points=3 --rate 60 --option timeout=300");
 
     check_cells(TRANSPORTS.into_iter().rev(), 3, |transport| {
         write_scenario(&env, transport, Fault::Power, false);
