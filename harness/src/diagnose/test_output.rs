@@ -4,8 +4,8 @@ use std::sync::LazyLock;
 
 use checker::formatting::truncate;
 use regex::Regex;
-
-use super::test_results::plain_output;
+use results::quote::strip_ansi;
+use serde::Deserialize;
 
 /// The lines in which each runner counts tests. The number of tests that ran is the group `total`
 /// minus the group `skipped`. A missing group is 0.
@@ -42,6 +42,38 @@ const PASSED_GO_PACKAGE: &str = r"^ok +\t[^\[\n]+$";
 pub(super) fn compile(pattern: &str) -> Regex {
     let ascii = pattern.replace(r"\d", "[0-9]").replace(r"\b", r"(?-u:\b)");
     Regex::new(&format!("(?m){ascii}")).expect("the pattern is valid")
+}
+
+/// A line of `go test -json`.
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct GoEvent {
+    test: Option<String>,
+    #[serde(default)]
+    output: String,
+}
+
+/// Joins the output of a task, without colors. Events of Go become the text of `go test -v`.
+pub(super) fn plain_output(stdout: &[String], stderr: &[String]) -> String {
+    let mut text = String::new();
+    let mut current_test = None;
+    for line in stdout.iter().chain(stderr) {
+        if line.contains("\"Action\":")
+            && let Ok(event) = serde_json::from_str::<GoEvent>(line)
+        {
+            if let Some(test) = &event.test
+                && event.test != current_test
+            {
+                text += &format!("=== NAME {test}\n");
+            }
+            current_test = event.test;
+            text += &event.output;
+        } else {
+            text += line;
+            text.push('\n');
+        }
+    }
+    strip_ansi(&text)
 }
 
 /// Returns the line in which a successful runner says that it ran no test, unless another line

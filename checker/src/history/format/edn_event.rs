@@ -4,8 +4,7 @@ use std::borrow::Cow;
 
 use super::edn_lexer::{Lexeme, Lexer, Result, SyntaxError, UNMATCHED};
 use super::edn_value::{MISSING_VALUE, decode_utf8};
-use super::event::{NEMESIS, ParsedEvent};
-use super::interval::IntervalFields;
+use super::event::{IntervalFields, NEMESIS, ParsedEvent};
 use super::tokens::{FieldValue, Tokens};
 use crate::history::{EventKind, Val};
 

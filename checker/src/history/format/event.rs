@@ -1,13 +1,14 @@
-//! The events that the JSON and EDN parsers produce, and how they are added to a history.
+//! What the JSON and EDN parsers produce for a line: an event, or a whole operation with its
+//! client, function, input, output, start and end.
 
 use std::borrow::Cow;
 
-use super::error::{LineError, explain_value_error};
-use super::interval::IntervalFields;
-use super::tokens::{FieldValue, Tokens};
+use super::tokens::FieldValue;
 use crate::history::origin::{is_dequeue, means_empty};
-use crate::history::{Event, EventKind, HistoryBuilder, MicroOp, Origin, Val};
-use crate::interface::TXN_NAME;
+use crate::history::{EventKind, Val};
+
+/// The `process` of the events that record faults.
+pub(super) const NEMESIS: &str = r#""nemesis""#;
 
 /// A parsed event whose values are not interned yet.
 #[derive(Clone)]
@@ -54,7 +55,7 @@ impl Default for ParsedEvent<'_> {
 
 impl ParsedEvent<'_> {
     /// Returns whether this is a dequeue that failed for a reason other than an empty queue.
-    fn is_unavailable(&self) -> bool {
+    pub(super) fn is_unavailable(&self) -> bool {
         let Some(error) = self.error else {
             return false;
         };
@@ -64,159 +65,112 @@ impl ParsedEvent<'_> {
     }
 }
 
-/// The `process` of the events that record faults.
-pub(super) const NEMESIS: &str = r#""nemesis""#;
-
-/// Adds parsed events to a history.
-#[derive(Debug, Default)]
-pub(super) struct EventSink {
-    pub(super) builder: HistoryBuilder,
-    /// A reusable buffer.
-    micro_ops: Vec<MicroOp>,
+/// The fields that only a whole operation uses. An event may have them for other purposes.
+#[derive(Clone, Default)]
+pub(super) struct IntervalFields<'a> {
+    pub(super) client: Option<FieldValue<'a>>,
+    pub(super) function: Option<&'a str>,
+    pub(super) input: Option<FieldValue<'a>>,
+    pub(super) output: Option<FieldValue<'a>>,
+    pub(super) start: Option<FieldValue<'a>>,
+    pub(super) end: Option<FieldValue<'a>>,
+    /// The `type` field.
+    pub(super) outcome: Option<EventKind>,
 }
 
-impl EventSink {
-    /// Adds an event, whose source is `text`. Skips an `info` event whose process is null.
-    ///
-    /// A transaction may omit `process` and `f`, as Elle's examples do.
-    ///
-    /// # Errors
-    ///
-    /// Fails if a required field is missing or the event contradicts earlier ones.
-    pub(super) fn push(
-        &mut self,
-        event: &ParsedEvent<'_>,
-        tokens: &Tokens<'_>,
-        line: u32,
-        text: &[u8],
-    ) -> Result<(), Box<LineError>> {
-        if matches!(event.process, Some(FieldValue::Json(NEMESIS))) {
-            let function = event.f.as_deref().unwrap_or_default();
-            self.builder.push_nemesis(function, event.time);
-            return Ok(());
-        }
+/// The reason why a line is not a valid operation.
+pub(super) enum IntervalError {
+    MissingField(&'static str),
+    BadTime(&'static str),
+}
 
-        let intern = |sink: &mut Self, field| {
-            tokens
-                .intern(field, sink.builder.values_mut())
-                .map_err(|error| explain_value_error(text, &error))
-        };
-        let process = intern(self, event.process.unwrap_or(FieldValue::NULL))?;
-        if let Some(interval) = &event.interval
-            && event.kind != EventKind::Invoke
-            && self.builder.pending_op(process).is_none()
-        {
-            return self.push_interval(event, interval, tokens, line, text);
+impl std::fmt::Display for IntervalError {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::MissingField(name) => write!(
+                f,
+                "This operation has no `{name}`. Expected the fields `client`, `f`, `input`, \
+                 `output`, `start` and `end`. If the outcome is unknown, omit `output` and `end`."
+            ),
+            Self::BadTime(name) => write!(
+                f,
+                "`{name}` must be a non-negative integer, such as the nanoseconds of a monotonic \
+                 clock."
+            ),
         }
-        if process == Val::NULL && event.process.is_some() {
-            if event.kind == EventKind::Info {
-                return Ok(());
-            }
-            let message = "The `process` of this event is null, expected a number or a name.";
-            return Err(LineError::new(text, message));
-        }
-
-        let function = event.f.as_deref().unwrap_or(TXN_NAME);
-        let value = match self.store_transaction(event, tokens, function, process) {
-            Some(transaction) => transaction,
-            None => intern(self, event.value)?,
-        };
-        if event.process.is_none() || event.f.is_none() {
-            self.validate_omitted_fields(event, process, value)
-                .map_err(|message| LineError::new(text, message))?;
-        }
-
-        let origin = Origin {
-            node: match event.kind {
-                EventKind::Invoke => intern(self, event.node)?,
-                _ => Val::NULL,
-            },
-            is_final: event.is_final,
-            commit_ts: intern(self, event.commit_ts)?,
-            is_unavailable: event.is_unavailable(),
-            seeks_to_beginning: event.seeks_to_beginning,
-            rebalance_log: intern(self, event.rebalance_log)?,
-        };
-        if let Some(index) = event.index {
-            self.builder.history.times.has_jepsen_fields = true;
-            let position = self.builder.position;
-            self.builder.history.numbering.push(position, index);
-        }
-
-        let interned_event = Event {
-            line,
-            process,
-            kind: event.kind,
-            function,
-            key: intern(self, event.key)?,
-            value,
-            time_ns: event.time,
-            origin,
-        };
-        self.builder
-            .push(&interned_event)
-            .map_err(|error| LineError::new(text, error.to_string()))
     }
+}
 
-    /// Adds both events of a line that holds a whole operation.
-    #[inline(never)]
-    fn push_interval<'a>(
-        &mut self,
-        event: &ParsedEvent<'a>,
-        interval: &IntervalFields<'a>,
-        tokens: &Tokens<'_>,
-        line: u32,
-        text: &[u8],
-    ) -> Result<(), Box<LineError>> {
-        let [invocation, completion] = interval
-            .to_events(event)
-            .map_err(|error| LineError::new(text, error.to_string()))?;
-        self.builder.history.times.has_intervals = true;
-        self.push(&invocation, tokens, line, text)?;
-        self.push(&completion, tokens, line, text)
-    }
-
-    /// Stores the value of the event compactly, if it is a transaction.
-    fn store_transaction(
-        &mut self,
-        event: &ParsedEvent<'_>,
-        tokens: &Tokens<'_>,
-        function: &str,
-        process: Val,
-    ) -> Option<Val> {
-        if function != TXN_NAME {
-            return None;
-        }
-        tokens.read_micro_ops(event.value, self.builder.values_mut(), &mut self.micro_ops)?;
-        let request = self.builder.pending_op(process).map(|op| op.argument);
-        let arena = &mut self.builder.values_mut().micro_ops;
-        Some(match event.kind {
-            EventKind::Invoke => arena.push_request(&self.micro_ops),
-            _ => arena.push_response(request.unwrap_or_default(), &self.micro_ops),
-        })
-    }
-
-    fn validate_omitted_fields(
+impl<'a> IntervalFields<'a> {
+    /// Returns the invocation and the completion of the operation on `line`.
+    pub(super) fn to_events(
         &self,
-        event: &ParsedEvent<'_>,
-        process: Val,
-        value: Val,
-    ) -> Result<(), String> {
-        let values = &self.builder.history().values;
-        let request = self.builder.pending_op(process).map(|op| op.argument);
-        let completes_transaction = request.is_some_and(|request| values.is_transaction(request));
-        if completes_transaction || values.is_transaction(value) {
-            return Ok(());
+        line: &ParsedEvent<'a>,
+    ) -> Result<[ParsedEvent<'a>; 2], IntervalError> {
+        let process = line
+            .process
+            .or(self.client)
+            .ok_or(IntervalError::MissingField("client"))?;
+        let function = line
+            .f
+            .clone()
+            .or(self.function.map(Cow::Borrowed))
+            .ok_or(IntervalError::MissingField("f"))?;
+        let start = parse_time("start", self.start)?.ok_or(IntervalError::MissingField("start"))?;
+        let end = parse_time("end", self.end)?;
+
+        let has_output = self.output.is_some_and(|output| !is_null(output));
+        let outcome = match self.outcome {
+            Some(outcome) => outcome,
+            None if line.error.is_some_and(is_error) => EventKind::Info,
+            None if end.is_some() || has_output => EventKind::Ok,
+            None => EventKind::Info,
+        };
+        if end.is_none() && outcome != EventKind::Info {
+            return Err(IntervalError::MissingField("end"));
         }
 
-        let field = if event.process.is_none() {
-            "process"
-        } else {
-            "f"
+        let invocation = ParsedEvent {
+            process: Some(process),
+            kind: EventKind::Invoke,
+            f: Some(function),
+            value: self.input.unwrap_or(line.value),
+            time: Some(start),
+            interval: None,
+            ..*line
         };
-        Err(format!(
-            "This event has no `{field}`. An event needs the fields `process` (a number or a \
-             name), `type` (invoke, ok, fail or info), `f` and `value`."
-        ))
+        let completion = ParsedEvent {
+            kind: outcome,
+            value: self.output.unwrap_or(line.value),
+            time: end,
+            index: None,
+            ..invocation.clone()
+        };
+        Ok([invocation, completion])
     }
+}
+
+fn is_null(field: FieldValue<'_>) -> bool {
+    matches!(
+        field,
+        FieldValue::Inline(Val::NULL) | FieldValue::Json("null")
+    )
+}
+
+/// Returns whether the source text of an `error` field reports an error.
+fn is_error(text: &[u8]) -> bool {
+    !matches!(text.trim_ascii(), b"nil" | b"null" | b"false" | b"\"\"")
+}
+
+fn parse_time(
+    name: &'static str,
+    field: Option<FieldValue<'_>>,
+) -> Result<Option<u64>, IntervalError> {
+    let time = match field.filter(|field| !is_null(*field)) {
+        None => return Ok(None),
+        Some(FieldValue::Inline(value)) => value.as_integer().and_then(|time| time.try_into().ok()),
+        Some(FieldValue::Json(text)) => text.parse().ok(),
+        Some(FieldValue::Tokens(..)) => None,
+    };
+    time.map(Some).ok_or(IntervalError::BadTime(name))
 }

@@ -3,7 +3,8 @@
 
 use super::edn_lexer::{Lexeme, Lexer, SyntaxError};
 use super::error::{LineError, format_excerpt};
-use super::event::{EventSink, ParsedEvent};
+use super::event::ParsedEvent;
+use super::event_sink::EventSink;
 use super::tokens::Tokens;
 use super::{CHUNK_BYTES, edn_event, json_lines};
 use crate::history::{History, MAX_EVENT_BYTES, ParsedHistory, ReadError, ValueTable};

@@ -7,8 +7,7 @@ use serde::{Deserialize, Deserializer};
 use serde_json::Error;
 use serde_json::value::RawValue;
 
-use super::event::ParsedEvent;
-use super::interval::IntervalFields;
+use super::event::{IntervalFields, ParsedEvent};
 use super::tokens::FieldValue;
 use crate::history::event_kind::EventKind;
 

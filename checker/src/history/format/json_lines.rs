@@ -4,7 +4,8 @@ use memchr::{memchr, memchr_iter, memrchr};
 
 use super::CHUNK_BYTES;
 use super::error::{LineError, explain_line_error};
-use super::event::{EventSink, ParsedEvent};
+use super::event::ParsedEvent;
+use super::event_sink::EventSink;
 use super::fast_json::parse_line_fast;
 use super::json_event::parse_line;
 use super::tokens::Tokens;

@@ -13,9 +13,9 @@ mod edn_tests;
 mod edn_value;
 mod error;
 mod event;
+mod event_sink;
 mod fast_json;
 pub(super) mod form_reader;
-mod interval;
 mod json_event;
 pub(super) mod json_lines;
 #[cfg(test)]

@@ -7,13 +7,11 @@ use std::sync::LazyLock;
 
 use checker::formatting::truncate;
 use regex::{Captures, Regex};
-use results::quote::strip_ansi;
-use serde::Deserialize;
 use workloads::event::{TestResult, TestStatus};
 
 use super::CrashInfo;
 use super::location::{base_name, is_library_path};
-use super::test_output::compile;
+use super::test_output::{compile, plain_output};
 
 const MAX_TEXT_CHARS: usize = 200;
 
@@ -89,38 +87,6 @@ const FORMATS: [Format; 7] = [
         is_cause_last: false,
     },
 ];
-
-/// A line of `go test -json`.
-#[derive(Deserialize)]
-#[serde(rename_all = "PascalCase")]
-struct GoEvent {
-    test: Option<String>,
-    #[serde(default)]
-    output: String,
-}
-
-/// Joins the output of a task, without colors. Events of Go become the text of `go test -v`.
-pub(super) fn plain_output(stdout: &[String], stderr: &[String]) -> String {
-    let mut text = String::new();
-    let mut current_test = None;
-    for line in stdout.iter().chain(stderr) {
-        if line.contains("\"Action\":")
-            && let Ok(event) = serde_json::from_str::<GoEvent>(line)
-        {
-            if let Some(test) = &event.test
-                && event.test != current_test
-            {
-                text += &format!("=== NAME {test}\n");
-            }
-            current_test = event.test;
-            text += &event.output;
-        } else {
-            text += line;
-            text.push('\n');
-        }
-    }
-    strip_ansi(&text)
-}
 
 /// Parses a [`vtime::EventKind::TestRecord`].
 pub(crate) fn parse_test_record(record: &str) -> Option<TestResult> {

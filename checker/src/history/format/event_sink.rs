@@ -1,0 +1,161 @@
+//! Adds the events that the JSON and EDN parsers produce to a history.
+
+use super::error::{LineError, explain_value_error};
+use super::event::{IntervalFields, NEMESIS, ParsedEvent};
+use super::tokens::{FieldValue, Tokens};
+use crate::history::{Event, EventKind, HistoryBuilder, MicroOp, Origin, Val};
+use crate::interface::TXN_NAME;
+
+/// Adds parsed events to a history.
+#[derive(Debug, Default)]
+pub(super) struct EventSink {
+    pub(super) builder: HistoryBuilder,
+    /// A reusable buffer.
+    micro_ops: Vec<MicroOp>,
+}
+
+impl EventSink {
+    /// Adds an event, whose source is `text`. Skips an `info` event whose process is null.
+    ///
+    /// A transaction may omit `process` and `f`, as Elle's examples do.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a required field is missing or the event contradicts earlier ones.
+    pub(super) fn push(
+        &mut self,
+        event: &ParsedEvent<'_>,
+        tokens: &Tokens<'_>,
+        line: u32,
+        text: &[u8],
+    ) -> Result<(), Box<LineError>> {
+        if matches!(event.process, Some(FieldValue::Json(NEMESIS))) {
+            let function = event.f.as_deref().unwrap_or_default();
+            self.builder.push_nemesis(function, event.time);
+            return Ok(());
+        }
+
+        let intern = |sink: &mut Self, field| {
+            tokens
+                .intern(field, sink.builder.values_mut())
+                .map_err(|error| explain_value_error(text, &error))
+        };
+        let process = intern(self, event.process.unwrap_or(FieldValue::NULL))?;
+        if let Some(interval) = &event.interval
+            && event.kind != EventKind::Invoke
+            && self.builder.pending_op(process).is_none()
+        {
+            return self.push_interval(event, interval, tokens, line, text);
+        }
+        if process == Val::NULL && event.process.is_some() {
+            if event.kind == EventKind::Info {
+                return Ok(());
+            }
+            let message = "The `process` of this event is null, expected a number or a name.";
+            return Err(LineError::new(text, message));
+        }
+
+        let function = event.f.as_deref().unwrap_or(TXN_NAME);
+        let value = match self.store_transaction(event, tokens, function, process) {
+            Some(transaction) => transaction,
+            None => intern(self, event.value)?,
+        };
+        if event.process.is_none() || event.f.is_none() {
+            self.validate_omitted_fields(event, process, value)
+                .map_err(|message| LineError::new(text, message))?;
+        }
+
+        let origin = Origin {
+            node: match event.kind {
+                EventKind::Invoke => intern(self, event.node)?,
+                _ => Val::NULL,
+            },
+            is_final: event.is_final,
+            commit_ts: intern(self, event.commit_ts)?,
+            is_unavailable: event.is_unavailable(),
+            seeks_to_beginning: event.seeks_to_beginning,
+            rebalance_log: intern(self, event.rebalance_log)?,
+        };
+        if let Some(index) = event.index {
+            self.builder.history.times.has_jepsen_fields = true;
+            let position = self.builder.position;
+            self.builder.history.numbering.push(position, index);
+        }
+
+        let interned_event = Event {
+            line,
+            process,
+            kind: event.kind,
+            function,
+            key: intern(self, event.key)?,
+            value,
+            time_ns: event.time,
+            origin,
+        };
+        self.builder
+            .push(&interned_event)
+            .map_err(|error| LineError::new(text, error.to_string()))
+    }
+
+    /// Adds both events of a line that holds a whole operation.
+    #[inline(never)]
+    fn push_interval<'a>(
+        &mut self,
+        event: &ParsedEvent<'a>,
+        interval: &IntervalFields<'a>,
+        tokens: &Tokens<'_>,
+        line: u32,
+        text: &[u8],
+    ) -> Result<(), Box<LineError>> {
+        let [invocation, completion] = interval
+            .to_events(event)
+            .map_err(|error| LineError::new(text, error.to_string()))?;
+        self.builder.history.times.has_intervals = true;
+        self.push(&invocation, tokens, line, text)?;
+        self.push(&completion, tokens, line, text)
+    }
+
+    /// Stores the value of the event compactly, if it is a transaction.
+    fn store_transaction(
+        &mut self,
+        event: &ParsedEvent<'_>,
+        tokens: &Tokens<'_>,
+        function: &str,
+        process: Val,
+    ) -> Option<Val> {
+        if function != TXN_NAME {
+            return None;
+        }
+        tokens.read_micro_ops(event.value, self.builder.values_mut(), &mut self.micro_ops)?;
+        let request = self.builder.pending_op(process).map(|op| op.argument);
+        let arena = &mut self.builder.values_mut().micro_ops;
+        Some(match event.kind {
+            EventKind::Invoke => arena.push_request(&self.micro_ops),
+            _ => arena.push_response(request.unwrap_or_default(), &self.micro_ops),
+        })
+    }
+
+    fn validate_omitted_fields(
+        &self,
+        event: &ParsedEvent<'_>,
+        process: Val,
+        value: Val,
+    ) -> Result<(), String> {
+        let values = &self.builder.history().values;
+        let request = self.builder.pending_op(process).map(|op| op.argument);
+        let completes_transaction = request.is_some_and(|request| values.is_transaction(request));
+        if completes_transaction || values.is_transaction(value) {
+            return Ok(());
+        }
+
+        let field = if event.process.is_none() {
+            "process"
+        } else {
+            "f"
+        };
+        Err(format!(
+            "This event has no `{field}`. An event needs the fields `process` (a number or a \
+             name), `type` (invoke, ok, fail or info), `f` and `value`."
+        ))
+    }
+}
