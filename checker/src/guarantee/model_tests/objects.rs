@@ -191,6 +191,12 @@ fn priority_queue_skips_greatest_value() {
 }
 
 #[test]
+fn early_pop_among_repeated_values_is_not_blamed_on_the_order() {
+    let diagram = "0: |- push 1 -|  |- push 1 -|  |- pop 2 -|  |- push 2 -|";
+    insta::assert_snapshot!(explain(ModelKind::Stack, diagram), @"");
+}
+
+#[test]
 fn stack_out_of_order() {
     let diagram = "0: |- push 1 -|  |- push 2 -|  |- pop 1 -|  |- pop 2 -|";
     insta::assert_snapshot!(explain(ModelKind::Stack, diagram), @r"

@@ -69,9 +69,12 @@ pub(super) fn parse_event<'a>(
     }
 
     if has_start {
-        event.interval = parse_interval(lexer.input, start, kind, tokens)
-            .ok()
-            .map(Box::new);
+        event.interval = match parse_interval(lexer.input, start, kind, tokens) {
+            Ok(fields) => Some(Box::new(fields)),
+            // An event may use these fields for other purposes.
+            Err(_) if kind.is_some() => None,
+            Err(error) => return Err(error),
+        };
     }
 
     // Only the events of clients need a type.

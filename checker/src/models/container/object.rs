@@ -246,12 +246,9 @@ impl Containers {
                 let summary = format!("{clause}, but that value was never {added}.");
                 (summary, Vec::new())
             }
-            (AnomalyKind::DuplicateTake, ops)
-                if excess_removals::has_multiple_puts(explainer, ops) =>
+            (AnomalyKind::DuplicateTake, ops @ &[first, second, put])
+                if !excess_removals::has_multiple_puts(explainer, ops) =>
             {
-                excess_removals::explain(explainer, ops)
-            }
-            (AnomalyKind::DuplicateTake, &[first, second, put]) => {
                 // A single drain can return both duplicates.
                 let takes = if explainer.op_label(first) == explainer.op_label(second) {
                     format!("{} twice", explainer.describe(first))
@@ -264,6 +261,7 @@ impl Containers {
                 );
                 (summary, Vec::new())
             }
+            (AnomalyKind::DuplicateTake, ops) => excess_removals::explain(explainer, ops),
             (AnomalyKind::TakeBeforePut, &[take, put]) => {
                 let summary = format!(
                     "{} before {} {added} it.",

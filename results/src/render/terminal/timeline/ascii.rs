@@ -77,7 +77,8 @@ fn render_legend(timeline: &Timeline<'_>, layouts: &[Layout<'_>]) -> String {
     {
         entries.push("`==` lock held".to_owned());
     }
-    if layouts.len() > 1 {
+    let mut bars = layouts.iter().flat_map(|layout| &layout.bars);
+    if bars.any(|bar| bar.ends_later) {
         entries.push("`>` continues below".to_owned());
     }
     if timeline.ops.iter().any(|op| op.end_line.is_none()) {
