@@ -381,7 +381,7 @@ fn explain<O: Object>(
     match contradiction {
         Contradiction::Witness(witness) => evidence.explain_witness(witness, budget),
         Contradiction::Stuck(stuck) => {
-            let window = if O::IS_CUSTOM {
+            let window = if O::HAS_MANY_STATES {
                 window::extract_by_probing(object.model(), &part.ops, *stuck, budget)
             } else {
                 window::extract(object.model(), &part.ops, *stuck, budget)

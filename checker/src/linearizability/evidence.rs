@@ -219,7 +219,7 @@ impl<'a, O: Object> EvidenceBuilder<'a, O> {
             if let Some(phrase) = self.object.describe_state(&initial, values) {
                 steps.push(format!("Initially, the {noun} {phrase}."));
             }
-        } else if O::IS_CUSTOM {
+        } else if O::HAS_MANY_STATES {
             let text = "This holds for every state that the earlier operations can lead to.";
             steps.push(text.to_owned());
             if let Some(phrase) = self.object.describe_state(&window.start_states[0], values) {

@@ -22,8 +22,8 @@ use crate::linearizability::model::{Model, Role};
 /// Maximum window size for removing operations one by one. Larger windows take too long to search.
 const MAX_OPS: usize = 60;
 
-/// The step limit for [`minimize_custom`]. A step of a custom model can be slow.
-const MAX_CUSTOM_STEPS: u64 = 2_000_000;
+/// The step limit for [`remove_outright`]. A step of a custom model can be slow.
+const MAX_OUTRIGHT_STEPS: u64 = 2_000_000;
 
 /// A window over the states and operations of the object type `O`.
 pub(super) type ObjectWindow<O> = Window<ObjectState<O>, ObjectOp<O>>;
@@ -36,9 +36,9 @@ pub(super) fn minimize<O: Object>(
     stuck: u32,
     budget: &Budget<'_>,
 ) -> ObjectWindow<O> {
-    if O::IS_CUSTOM {
-        let minimal = budget.with_step_limit(MAX_CUSTOM_STEPS, |budget| {
-            minimize_custom(object, window, stuck, budget)
+    if O::HAS_MANY_STATES {
+        let minimal = budget.with_step_limit(MAX_OUTRIGHT_STEPS, |budget| {
+            remove_outright(object, window, stuck, budget)
         });
         if let Some(minimal) = minimal {
             return minimal;
@@ -64,14 +64,14 @@ fn remove_single_ops<O: Object>(
     // starts.
     let passes_prechecks = run_prechecks(object, &window.timed_ops).is_none();
 
-    // A custom model does not say which updates a result depends on. Keep enough of them that
+    // The model may not say which updates a result depends on. Keep enough of them that
     // `stuck` is the only operation that looks wrong.
     let blames_only_stuck = |kept: &[u32]| {
         let mut candidate = window.subset(kept);
         candidate.make_indeterminate(|op| op == stuck);
         !candidate.fails_trial(object.model(), budget)
     };
-    let must_keep_blame = O::IS_CUSTOM && blames_only_stuck(&window.op_indices);
+    let must_keep_blame = O::HAS_MANY_STATES && blames_only_stuck(&window.op_indices);
 
     let kept = delta_debug(window.op_indices.clone(), budget, |kept| {
         if !kept.contains(&stuck) {
@@ -95,7 +95,7 @@ fn remove_single_ops<O: Object>(
 /// Removes operations outright, because a search with many indeterminate ones is too slow. The
 /// rest must fail in the same way: only because of `stuck`, and only because of its timing if that
 /// was so before. Returns `None` if the removed operations turn out to explain the result.
-fn minimize_custom<O: Object>(
+fn remove_outright<O: Object>(
     object: &O,
     window: &ObjectWindow<O>,
     stuck: u32,

@@ -21,9 +21,12 @@ pub trait Object: Sync {
     /// The sequential specification.
     type Model: Model<Op: Send + Sync, State: Send> + Sync;
 
-    /// Whether the states may be too many or too costly to enumerate, as in a model that a user
-    /// supplied. This is a constant, so that each model compiles only the code that it needs.
+    /// Whether a user supplied the model.
     const IS_CUSTOM: bool = false;
+
+    /// Whether the states may be too many or too costly to enumerate. This is a constant, so that
+    /// each model compiles only the code that it needs.
+    const HAS_MANY_STATES: bool = Self::IS_CUSTOM;
 
     /// Returns the singular name of the object type for reports, such as `register`.
     fn type_name(&self) -> &'static str;

@@ -19,7 +19,7 @@ use crate::linearizability::search::search;
 
 /// The number of returns in the smallest window that is tried.
 const MIN_WINDOW_RETURNS: usize = 4;
-/// Maximum length of a history whose witness starts from the initial state of a custom model.
+/// Maximum length of a history whose witness starts from the initial state without any probing.
 const MAX_WHOLE_OPS: usize = 32;
 /// Maximum number of possible states at the start of a window.
 const MAX_STATES: usize = 4_096;

@@ -195,7 +195,7 @@ impl Model for Store<'_> {
 impl Object for Store<'_> {
     type Model = Self;
 
-    const IS_CUSTOM: bool = true;
+    const HAS_MANY_STATES: bool = true;
 
     fn type_name(&self) -> &'static str {
         "store"

@@ -148,6 +148,22 @@ fn histories_that_are_easy_for_porcupine_are_decided() {
 }
 
 #[test]
+fn stale_read_among_repeated_values_has_a_short_witness() {
+    let Some(env) = set_up() else { return };
+    for (model, settings) in [
+        ("text", "1000 3 0 5 0.02 348"),
+        ("set", "1000 3 0 20 0.02 1"),
+    ] {
+        let output = env.run_shell(&format!(
+            "python3 gen.py {model} {settings} | splitbrain check - --model {model}"
+        ));
+        assert_eq!(output.exit_code, Some(1), "{output}");
+        assert!(output.stdout.contains("every state that"), "{output}");
+        assert!(!output.stdout.contains("more operations"), "{output}");
+    }
+}
+
+#[test]
 fn hard_level_does_not_hide_the_violation_of_an_easy_one() {
     let Some(env) = set_up() else { return };
     env.assert_succeeds("python3 store.py lagging 5000 20 20 0 0.02 > lagging.edn");

@@ -44,7 +44,7 @@ impl Model for FetchingCounters {
 impl Object for FetchingCounters {
     type Model = Self;
 
-    const IS_CUSTOM: bool = true;
+    const HAS_MANY_STATES: bool = true;
 
     fn type_name(&self) -> &'static str {
         "counter"

@@ -27,6 +27,8 @@ type WholeOp = FullSetOp<Val>;
 impl Object for WholeSets {
     type Model = FullSet<Val>;
 
+    const HAS_MANY_STATES: bool = true;
+
     fn type_name(&self) -> &'static str {
         "set"
     }

@@ -63,7 +63,7 @@ impl Model for StringModel {
     fn step(&self, state: &Arc<str>, op: &StringOp) -> Option<Arc<str>> {
         match op {
             StringOp::Put(text) => Some(text.clone()),
-            StringOp::Append(text) => Some(format!("{state}{text}").into()),
+            StringOp::Append(text) => Some([&**state, &**text].concat().into()),
             StringOp::Get(text) => (text == state).then(|| state.clone()),
         }
     }
@@ -87,6 +87,8 @@ fn parse_string(history: &History, value: Val) -> Result<Arc<str>, String> {
 
 impl Object for Strings {
     type Model = StringModel;
+
+    const HAS_MANY_STATES: bool = true;
 
     fn type_name(&self) -> &'static str {
         "text"
@@ -172,6 +174,6 @@ impl Object for Strings {
     }
 
     fn describe_state(&self, state: &Arc<str>, _: &ValueTable) -> Option<String> {
-        Some(format!("held {state:?}"))
+        Some(format!("held {}", quote(state)))
     }
 }
