@@ -2,7 +2,7 @@
 //!
 //! A driver supplies the time and the events of nodes, and executes the resulting [`Output`]s: it
 //! starts, stops and signals processes, writes lines to them, moves bytes between their sockets,
-//! and consumes [`Event`]s. The engine is deterministic. The same plan and the same inputs at the
+//! and consumes `Event`s. The engine is deterministic. The same plan and the same inputs at the
 //! same times produce the same outputs under any driver.
 //!
 //! The engine consists of parts. Each owns its state, uses the shared `context`, and returns
