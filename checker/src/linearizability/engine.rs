@@ -7,7 +7,7 @@ use rayon::prelude::*;
 
 use super::coverage::has_update;
 use super::evidence::EvidenceBuilder;
-use super::is_linearizable::run_prechecks;
+use super::is_linearizable::{run_prechecks, search_object};
 use super::minimize::minimize;
 use super::object::{Object, ObjectOp};
 use super::subhistory::Subhistory;
@@ -17,7 +17,7 @@ use crate::formatting::pluralize;
 use crate::history::{History, Val};
 use crate::linearizability::by_key::{KeyOps, OpsByKey, parse_parts};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
-use crate::linearizability::search::{SearchProgress, SearchResult, search};
+use crate::linearizability::search::{SearchProgress, SearchResult};
 use crate::report::{Anomaly, Coverage, Observations, Report, UndecidedObject, UnsupportedOp};
 
 /// Maximum number of steps for minimizing the witnesses of all violations, about half a second.
@@ -358,7 +358,7 @@ fn decide<O: Object>(
         return (condition, contradiction(witness));
     }
 
-    let decision = match search(object.model(), &part.ops, budget, with_linearizations) {
+    let decision = match search_object(object, &part.ops, budget, with_linearizations) {
         SearchResult::Linearizable(order) => Decision::Linearizable(order),
         SearchResult::NotLinearizable { op: stuck } => {
             Decision::Contradiction(Contradiction::Stuck(stuck))

@@ -1,8 +1,10 @@
 //! The `Object` trait, which connects a model to recorded histories and reports.
 
+use crate::budget::Budget;
 use crate::history::{History, Op, TimedOp, Val, ValueTable};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::model::Model;
+use crate::linearizability::search::SearchResult;
 
 use super::explainer::{Explainer, Explanation};
 use super::subhistory::OpSink;
@@ -73,6 +75,20 @@ pub trait Object: Sync {
         ops: &[TimedOp<ObjectOp<Self>>],
     ) -> Option<(&'static str, Witness<ObjectOp<Self>>)> {
         let _ = ops;
+        None
+    }
+
+    /// Runs a search that exploits the structure of the model, with the same result as the general
+    /// one. Returns `None` if there is none for `ops`. If it does not finish in a linear number of
+    /// steps, the general search takes over.
+    #[doc(hidden)]
+    fn specialized_search(
+        &self,
+        ops: &[TimedOp<ObjectOp<Self>>],
+        budget: &Budget<'_>,
+        with_order: bool,
+    ) -> Option<SearchResult> {
+        let _ = (ops, budget, with_order);
         None
     }
 

@@ -148,6 +148,14 @@ fn histories_that_are_easy_for_porcupine_are_decided() {
 }
 
 #[test]
+fn long_queue_with_repeated_values_is_decided() {
+    let Some(env) = set_up() else { return };
+    env.assert_succeeds(
+        "python3 gen.py fifo-queue 3000 10 0.01 30 | splitbrain check - --model fifo-queue",
+    );
+}
+
+#[test]
 fn stale_read_among_repeated_values_has_a_short_witness() {
     let Some(env) = set_up() else { return };
     for (model, settings) in [

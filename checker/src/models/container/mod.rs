@@ -6,5 +6,6 @@ mod excess_removals;
 mod explain;
 mod fast_path;
 pub(super) mod object;
+mod queue_search;
 pub(super) mod spec;
 pub(crate) mod value_counts;

@@ -6,12 +6,14 @@ use super::explain::{
     describe_indeterminate_removals, describe_other_lifetimes, explain_queue_order,
     explain_stack_order,
 };
-use super::{excess_removals, value_counts};
+use super::{excess_removals, queue_search, value_counts};
+use crate::budget::Budget;
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
 use crate::interface::{Function, Interface};
 use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::{Object, ParseOpError};
+use crate::linearizability::search::SearchResult;
 use crate::linearizability::subhistory::OpSink;
 use crate::models::container::fast_path::{bag, excess_takes, priority_queue, queue, stack};
 use crate::models::container::spec::{Container, ContainerOp, Discipline};
@@ -170,6 +172,18 @@ impl Object for Containers {
 
     fn precheck(&self, ops: &[TimedOp<ModelOp>]) -> Option<(&'static str, Witness<ModelOp>)> {
         Some(("counts", excess_takes::find_violation(ops)?))
+    }
+
+    fn specialized_search(
+        &self,
+        ops: &[TimedOp<ModelOp>],
+        budget: &Budget<'_>,
+        with_order: bool,
+    ) -> Option<SearchResult> {
+        match self.0.discipline {
+            Discipline::Fifo => queue_search::search_takes(ops, budget, with_order),
+            Discipline::Lifo | Discipline::Priority | Discipline::Unordered => None,
+        }
     }
 
     fn format_state(&self, state: &Vec<Val>, history: &History) -> Option<String> {

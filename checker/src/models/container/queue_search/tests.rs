@@ -1,0 +1,57 @@
+//! Compares the search over takes with the brute-force oracle and the general search.
+
+use rand::RngExt;
+
+use super::*;
+use crate::linearizability::fast_path::differential::generate_container_history;
+use crate::linearizability::search::verify;
+use crate::models::container::spec::{Container, Discipline};
+use crate::testing::oracle::{SeededRng, for_each_case, is_linearizable};
+
+/// Generates a history with one to four distinct values.
+fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<ContainerOp<u8>>> {
+    let value_count = random.random_range(1..=4);
+    let mut ops = generate_container_history(random, Discipline::Fifo);
+    for timed in &mut ops {
+        if let ContainerOp::Put(value) | ContainerOp::Take(value) = &mut timed.op {
+            *value %= value_count;
+        }
+    }
+    ops.sort_by_key(|timed| timed.call);
+    ops
+}
+
+#[test]
+fn agrees_with_oracle_and_blames_the_same_take_as_the_general_search() {
+    let queue = Container::new(Discipline::Fifo);
+    let mut valid_count = 0;
+    let mut invalid_count = 0;
+    for_each_case(|seed, random| {
+        let ops = generate_history(random);
+        let result = search_takes(&ops, &Budget::DEFAULT, true).expect("no operation is a peek");
+        if let SearchResult::Linearizable(order) = result {
+            assert_eq!(
+                verify(&queue, &ops, &order),
+                Ok(()),
+                "seed {seed}: {ops:#?}"
+            );
+            valid_count += 1;
+        } else {
+            assert!(!is_linearizable(&queue, &ops), "seed {seed}: {ops:#?}");
+            let expected = search(&queue, &ops, &Budget::DEFAULT, false);
+            assert_eq!(result, expected, "seed {seed}: {ops:#?}");
+            invalid_count += 1;
+        }
+    });
+    assert!(valid_count > 0 && invalid_count > 0);
+}
+
+#[test]
+fn peek_is_left_to_the_general_search() {
+    let peek = TimedOp {
+        call: 0,
+        ret: 1,
+        op: ContainerOp::Peek(1),
+    };
+    assert_eq!(search_takes(&[peek], &Budget::DEFAULT, false), None);
+}
