@@ -35,10 +35,10 @@ impl EventSink {
             return Ok(());
         }
 
-        let intern = |sink: &mut Self, field| {
-            tokens
-                .intern(field, sink.builder.values_mut())
-                .map_err(|error| explain_value_error(text, &error))
+        // Most fields are null or small integers, which need no call.
+        let intern = |sink: &mut Self, field| match field {
+            FieldValue::Inline(value) => Ok(value),
+            _ => sink.intern(field, tokens, text),
         };
         let process = intern(self, event.process.unwrap_or(FieldValue::NULL))?;
         if let Some(interval) = &event.interval
@@ -95,6 +95,18 @@ impl EventSink {
         self.builder
             .push(&interned_event)
             .map_err(|error| LineError::new(text, error.to_string()))
+    }
+
+    #[inline(never)]
+    fn intern(
+        &mut self,
+        field: FieldValue<'_>,
+        tokens: &Tokens<'_>,
+        text: &[u8],
+    ) -> Result<Val, Box<LineError>> {
+        tokens
+            .intern(field, self.builder.values_mut())
+            .map_err(|error| explain_value_error(text, &error))
     }
 
     /// Adds both events of a line that holds a whole operation.

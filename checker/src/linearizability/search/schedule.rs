@@ -27,6 +27,9 @@ pub(super) const STEP_COST: u64 = 32;
 const WORK_PER_STEP: u64 = 2;
 /// The work for each passed event that the search in invocation order does not match.
 const HEAD_START_PER_EVENT: u64 = 64;
+/// The model steps that are added to it if no operation is indeterminate. The search in invocation
+/// order then rarely wins, and would only slow down a model with costly steps.
+const HEAD_START_MODEL_STEPS: u64 = 4;
 
 /// The search in invocation order, and its share of the work.
 struct Fallback<'a> {
@@ -72,6 +75,11 @@ pub(super) fn run_interleaved<'a, B: SlotSet>(
         search: None,
         work: 0,
     };
+    let mut head_start_per_event = HEAD_START_PER_EVENT;
+    if problem.indeterminate.is_empty() {
+        head_start_per_event += HEAD_START_MODEL_STEPS * space.borrow().system.step_cost();
+    }
+
     let mut step_count = 0;
     let mut slice = 1;
     let mut previous_bytes = 0;
@@ -85,7 +93,7 @@ pub(super) fn run_interleaved<'a, B: SlotSet>(
         let transition_work = space.borrow().work - fallback.work;
         let usage_work = breadth.usage_work() + depth.usage_work();
         let work = WORK_PER_STEP * step_count + transition_work + usage_work;
-        let head_start = HEAD_START_PER_EVENT * events as u64;
+        let head_start = head_start_per_event * events as u64;
         if let Some(outcome) = fallback.catch_up(work.saturating_sub(head_start)) {
             return outcome.into();
         }
