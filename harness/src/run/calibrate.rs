@@ -3,6 +3,7 @@
 use results::VerdictDocument;
 use workloads::RunOptions;
 use workloads::campaign::{Calibrator, Profile, Timing};
+use workloads::event::{Event, NodeEventKind};
 use workloads::random::Seed;
 use workloads::resolve_scenario;
 
@@ -114,12 +115,18 @@ pub(crate) async fn profile(
         is_trial: true,
         ..Probes::default()
     };
+    let mut has_named_leader = false;
+    let mut on_event = |event: &Event| {
+        if let Event::Node(node) = event {
+            has_named_leader |= matches!(node.kind, NodeEventKind::Leader);
+        }
+    };
     let (verdict, milestones) = run_with_probes(
         &plan,
         program,
         &request.location,
         request.clock,
-        &mut |_| {},
+        &mut on_event,
         stop,
         &mut probes,
     )
@@ -131,6 +138,7 @@ pub(crate) async fn profile(
         event_counts: milestones.event_counts,
         timeouts_s: probes.timeouts_s,
         time_slices_per_s: probes.time_slices as f64 / duration_s,
+        has_named_leader,
     })
 }
 

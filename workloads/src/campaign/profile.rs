@@ -17,7 +17,7 @@ const MAX_OUTAGE_S: (f64, f64) = (30.0, 240.0);
 
 const MAX_LISTED_TIMEOUTS: usize = 6;
 
-/// The observations of the tracer. They do not depend on the speed of the machine, so all shards of
+/// The observations of one run. They do not depend on the speed of the machine, so all shards of
 /// a campaign plan the same runs.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Profile {
@@ -27,6 +27,8 @@ pub struct Profile {
     pub timeouts_s: Vec<u64>,
     /// The number of times that a thread runs per second of virtual time.
     pub time_slices_per_s: f64,
+    /// Whether an adapter has named a leader. Adapters need not support that request.
+    pub has_named_leader: bool,
 }
 
 impl Profile {

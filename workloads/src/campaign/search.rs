@@ -179,6 +179,7 @@ impl<'a> Search<'a> {
         let is_cluster = self.cell.options.node_count > 1;
         match target {
             NemesisTarget::Node => true,
+            NemesisTarget::Leader if has_adapters => is_cluster && self.profile.has_named_leader,
             NemesisTarget::Leader => is_cluster && self.scenario.transport.is_some(),
             NemesisTarget::Client => has_adapters || self.scenario.has_phase(TaskPhase::Test),
             NemesisTarget::Majority => self.cell.options.node_count > 2,

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use proptest::prelude::*;
 
 use super::*;
+use crate::options::NemesisTarget;
 use crate::random::Seed;
 use crate::{RunOptions, resolve_built_in};
 
@@ -167,6 +168,18 @@ fn search_lengthens_the_runs_of_built_in_servers() {
 
 /// Returns the options of the first runs of a scenario with three events and a timeout of 20 s.
 fn searched_options(keys: &str) -> Vec<RunOptions> {
+    options_for_profile(
+        keys,
+        Profile {
+            event_counts: [("a".into(), 1), ("b".into(), 10), ("c".into(), 1000)].into(),
+            timeouts_s: vec![20],
+            time_slices_per_s: 10.0,
+            has_named_leader: true,
+        },
+    )
+}
+
+fn options_for_profile(keys: &str, profile: Profile) -> Vec<RunOptions> {
     let text = format!(
         "campaign = {{ name = 'n', minutes = 1 }}
         [[run]]
@@ -175,11 +188,7 @@ fn searched_options(keys: &str) -> Vec<RunOptions> {
         {keys}"
     );
     let mut campaign = Campaign::parse(&text, Seed(1), &resolve_built_in).expect("a campaign");
-    campaign.cells[0].profile = Some(Profile {
-        event_counts: [("a".into(), 1), ("b".into(), 10), ("c".into(), 1000)].into(),
-        timeouts_s: vec![20],
-        time_slices_per_s: 10.0,
-    });
+    campaign.cells[0].profile = Some(profile);
     (0..90)
         .map(|number| campaign.plan_run(0, number).options)
         .collect()
@@ -225,5 +234,21 @@ fn search_keeps_the_options_of_the_user() {
     for options in searched_options("time_limit = 7\nnemesis_after = 'x'") {
         assert_eq!(options.time_limit, 7.0);
         assert_eq!(options.nemesis_after.as_deref(), Some("x"));
+    }
+}
+
+#[test]
+fn search_aims_at_the_leader_only_if_the_adapter_names_one() {
+    for has_named_leader in [false, true] {
+        let profile = Profile {
+            has_named_leader,
+            ..Profile::default()
+        };
+
+        let aims_at_leader = options_for_profile("", profile)
+            .iter()
+            .any(|options| options.nemesis_target.contains(&NemesisTarget::Leader));
+
+        assert_eq!(aims_at_leader, has_named_leader);
     }
 }
