@@ -7,7 +7,7 @@ use rayon::prelude::*;
 
 use super::coverage::has_update;
 use super::evidence::EvidenceBuilder;
-use super::is_linearizable::{run_prechecks, search_object};
+use super::is_linearizable::run_prechecks;
 use super::minimize::minimize;
 use super::object::{Object, ObjectOp};
 use super::subhistory::Subhistory;
@@ -358,7 +358,7 @@ fn decide<O: Object>(
         return (condition, contradiction(witness));
     }
 
-    let decision = match search_object(object, &part.ops, budget, with_linearizations) {
+    let decision = match object.search(&part.ops, budget, with_linearizations) {
         SearchResult::Linearizable(order) => Decision::Linearizable(order),
         SearchResult::NotLinearizable { op: stuck } => {
             Decision::Contradiction(Contradiction::Stuck(stuck))

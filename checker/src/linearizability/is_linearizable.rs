@@ -6,11 +6,7 @@ use super::object::{Object, ObjectOp};
 use crate::budget::Budget;
 use crate::history::{TimedOp, Val};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
-use crate::linearizability::search::{SearchResult, search};
 use crate::report::AnomalyKind;
-
-/// The step limit of [`Object::specialized_search`], for each operation.
-const SPECIALIZED_STEPS_PER_OP: u64 = 1_000;
 
 /// Returns whether `ops` is linearizable, or `None` if the budget runs out. `ops` must be sorted by
 /// invocation.
@@ -25,24 +21,7 @@ pub(crate) fn is_linearizable<O: Object>(
     if run_prechecks(object, ops).is_some() {
         return Some(false);
     }
-    search_object(object, ops, budget, false).is_linearizable()
-}
-
-/// Tries the object's specialized search, and then the general one.
-pub(super) fn search_object<O: Object>(
-    object: &O,
-    ops: &[TimedOp<ObjectOp<O>>],
-    budget: &Budget<'_>,
-    with_order: bool,
-) -> SearchResult {
-    let steps = SPECIALIZED_STEPS_PER_OP * ops.len() as u64;
-    let result = budget.with_step_limit(steps, |share| {
-        object.specialized_search(ops, share, with_order)
-    });
-    match result {
-        None | Some(SearchResult::Undecided(_)) => search(object.model(), ops, budget, with_order),
-        Some(result) => result,
-    }
+    object.search(ops, budget, false).is_linearizable()
 }
 
 /// Tests cheap necessary conditions for linearizability, whose violations a search could take very

@@ -4,7 +4,7 @@ use crate::budget::Budget;
 use crate::history::{History, Op, TimedOp, Val, ValueTable};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::model::Model;
-use crate::linearizability::search::SearchResult;
+use crate::linearizability::search::{SearchResult, search};
 
 use super::explainer::{Explainer, Explanation};
 use super::subhistory::OpSink;
@@ -78,18 +78,16 @@ pub trait Object: Sync {
         None
     }
 
-    /// Runs a search that exploits the structure of the model, with the same result as the general
-    /// one. Returns `None` if there is none for `ops`. If it does not finish in a linear number of
-    /// steps, the general search takes over.
+    /// Searches for a linearization. An object can override this to exploit the structure of its
+    /// model, but must give the same result.
     #[doc(hidden)]
-    fn specialized_search(
+    fn search(
         &self,
         ops: &[TimedOp<ObjectOp<Self>>],
         budget: &Budget<'_>,
         with_order: bool,
-    ) -> Option<SearchResult> {
-        let _ = (ops, budget, with_order);
-        None
+    ) -> SearchResult {
+        search(self.model(), ops, budget, with_order)
     }
 
     /// Returns the properties that are known to hold when [`precheck`](Self::precheck) passes and

@@ -13,7 +13,7 @@ use crate::interface::{Function, Interface};
 use crate::linearizability::explainer::{Explainer, Explanation};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::linearizability::object::{Object, ParseOpError};
-use crate::linearizability::search::SearchResult;
+use crate::linearizability::search::{SearchResult, search};
 use crate::linearizability::subhistory::OpSink;
 use crate::models::container::fast_path::{bag, excess_takes, priority_queue, queue, stack};
 use crate::models::container::spec::{Container, ContainerOp, Discipline};
@@ -174,16 +174,18 @@ impl Object for Containers {
         Some(("counts", excess_takes::find_violation(ops)?))
     }
 
-    fn specialized_search(
+    fn search(
         &self,
         ops: &[TimedOp<ModelOp>],
         budget: &Budget<'_>,
         with_order: bool,
-    ) -> Option<SearchResult> {
-        match self.0.discipline {
-            Discipline::Fifo => queue_search::search_takes(ops, budget, with_order),
-            Discipline::Lifo | Discipline::Priority | Discipline::Unordered => None,
+    ) -> SearchResult {
+        if self.0.discipline == Discipline::Fifo
+            && let Some(result) = queue_search::try_search(ops, budget, with_order)
+        {
+            return result;
         }
+        search(&self.0, ops, budget, with_order)
     }
 
     fn format_state(&self, state: &Vec<Val>, history: &History) -> Option<String> {

@@ -95,8 +95,7 @@ impl<V: Copy + Ord> Container<V> {
     /// Returns a copy of `values` with `value` inserted. If the insertion order is irrelevant,
     /// values are kept sorted so that equal contents are equal states.
     fn with_value(&self, values: &[V], value: V) -> Vec<V> {
-        let mut values = values.to_vec();
-        values.push(value);
+        let mut values = [values, &[value]].concat();
         if matches!(
             self.discipline,
             Discipline::Priority | Discipline::Unordered

@@ -1,15 +1,19 @@
 //! Appendable strings, as in the key-value store of MIT's distributed systems course (6.5840).
 
 mod fast_path;
+mod prefixes;
 
 use std::sync::Arc;
 
+use crate::budget::Budget;
 use crate::history::{EventKind, History, Op, TimedOp, Val, ValueTable};
 use crate::interface::{Function, Interface};
 use crate::linearizability::object::{Object, ParseOpError};
+use crate::linearizability::search::{SearchResult, search};
 use crate::linearizability::subhistory::OpSink;
 use crate::linearizability::{Explainer, Explanation, FastPathResult, Model, Role, Witness};
 use crate::report::AnomalyKind;
+use prefixes::PrefixModel;
 
 /// Strings with the functions `put`, `append` and `get`. A key that was never written holds `""`.
 #[derive(Debug, Clone, Copy, Default)]
@@ -127,6 +131,15 @@ impl Object for Strings {
 
     fn fast_path_name(&self) -> &'static str {
         "zones"
+    }
+
+    fn search(
+        &self,
+        ops: &[TimedOp<StringOp>],
+        budget: &Budget<'_>,
+        with_order: bool,
+    ) -> SearchResult {
+        search(&PrefixModel::new(ops), ops, budget, with_order)
     }
 
     fn explain(

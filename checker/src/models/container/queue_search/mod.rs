@@ -18,9 +18,23 @@ use crate::history::{NEVER, TimedOp};
 use crate::linearizability::search::{SearchResult, search};
 use crate::linearizability::{Model, Role};
 
+/// The step limit for each operation, after which the general search takes over.
+const STEPS_PER_OP: u64 = 1_000;
+
 /// Searches for a linearization of `ops`, which are sorted by invocation. Returns `None` if an
-/// operation is a peek.
-pub(super) fn search_takes<V: Copy + Eq>(
+/// operation is a peek, or if a linear number of steps is not enough.
+pub(super) fn try_search<V: Copy + Eq>(
+    ops: &[TimedOp<ContainerOp<V>>],
+    budget: &Budget<'_>,
+    with_order: bool,
+) -> Option<SearchResult> {
+    let steps = STEPS_PER_OP * ops.len() as u64;
+    budget
+        .with_step_limit(steps, |share| search_takes(ops, share, with_order))
+        .filter(|result| !matches!(result, SearchResult::Undecided(_)))
+}
+
+fn search_takes<V: Copy + Eq>(
     ops: &[TimedOp<ContainerOp<V>>],
     budget: &Budget<'_>,
     with_order: bool,

@@ -5,10 +5,6 @@
 //! sufficient, because the linearizations of different values may not agree on one order. Takes
 //! `O(n m)` time for n operations and m values, and is skipped if that product is too large.
 
-use std::hash::Hash;
-
-use rustc_hash::FxHashSet;
-
 use crate::history::TimedOp;
 use crate::linearizability::fast_path::{FastPathResult, Witness};
 use crate::models::set::full_set_spec::FullSetOp;
@@ -20,30 +16,35 @@ const MAX_COST: usize = 1 << 24;
 /// Finds a value whose operations are not linearizable. `ops` must be sorted by invocation. Returns
 /// `None` if no violation is found or the history is too large.
 #[must_use]
-pub(crate) fn find_violation<V: Copy + Ord + Hash>(
+pub(crate) fn find_violation<V: Copy + Ord>(
     ops: &[TimedOp<FullSetOp<V>>],
 ) -> Option<Witness<FullSetOp<V>>> {
-    let mut distinct_values = FxHashSet::default();
     let mut values = Vec::new();
     for timed in ops {
         if let FullSetOp::Element(value, _) = timed.op {
-            let is_new = distinct_values.insert(value);
-            if is_new {
-                values.push(value);
-            }
+            values.push(value);
         }
     }
+    values.sort_unstable();
+    values.dedup();
 
     if values.len().saturating_mul(ops.len()) > MAX_COST {
         return None;
     }
-    values.into_iter().find_map(|value| check_value(ops, value))
+    let mut cursors = vec![0; ops.len()];
+    values
+        .into_iter()
+        .find_map(|value| check_value(ops, value, &mut cursors))
 }
 
 /// Projects the history onto `value` and checks it with the single-element fast path.
+///
+/// `cursors` holds a position in the result of each read. Values come in ascending order, so each
+/// result is scanned only once.
 fn check_value<V: Copy + Ord>(
     ops: &[TimedOp<FullSetOp<V>>],
     value: V,
+    cursors: &mut [usize],
 ) -> Option<Witness<FullSetOp<V>>> {
     let mut original_indices = Vec::new();
     let mut projection = Vec::new();
@@ -51,7 +52,16 @@ fn check_value<V: Copy + Ord>(
         let op = match &timed.op {
             FullSetOp::Element(other, _) if *other != value => continue,
             FullSetOp::Element(_, op) => *op,
-            FullSetOp::Read(elements) => SetOp::Contains(elements.binary_search(&value).is_ok()),
+            FullSetOp::Read(elements) => {
+                let cursor = &mut cursors[index as usize];
+                while elements
+                    .get(*cursor)
+                    .is_some_and(|&element| element < value)
+                {
+                    *cursor += 1;
+                }
+                SetOp::Contains(elements.get(*cursor) == Some(&value))
+            }
         };
         original_indices.push(index);
         projection.push(TimedOp {
