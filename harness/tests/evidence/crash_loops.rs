@@ -56,3 +56,36 @@ fn only_crashes_that_end_are_excused() {
         assert_eq!(verdict_of(&result, "crash"), expected, "{scenario}");
     }
 }
+
+#[test]
+fn report_quotes_a_crash_that_no_fault_explains() {
+    let Some(env) = set_up() else { return };
+    // One start takes a second. The crashes after the 25th follow the fault.
+    let scenario = "
+        [[process]]
+        name = 'tests'
+        phase = 'test'
+        timeout_s = 99
+        command = ['sleep', '40']
+
+        [[process]]
+        name = 'worker'
+        on_exit = 'restart'
+        command = ['sh', '-c', '''
+            echo >>starts
+            start=$(wc -l <starts)
+            test $start -le 25 && exit 7
+            test $start -le 28 && exit 8
+            sleep 99''']
+
+        [[fault]]
+        kind = 'skew'
+        node = 'worker'
+        at_s = 22
+        for_s = 5";
+
+    let result = run(&env, scenario, "");
+
+    let summary = result["summary"].as_str().expect("a summary");
+    assert!(summary.contains("last with exit code 7"), "{summary}");
+}

@@ -35,6 +35,31 @@ pub(super) struct CrashLoops {
 }
 
 #[derive(Debug, Default)]
+struct Crashes {
+    count: u32,
+    last: Option<ExitSummary>,
+}
+
+impl Crashes {
+    fn record(&mut self, exit: &ExitSummary) {
+        self.count += 1;
+        self.last = Some(exit.clone());
+    }
+
+    /// Describes the crashes, as in `worker crashed 3 times, last with exit code 1`.
+    fn describe(&self, name: &str) -> String {
+        let mut text = format!("{name} crashed {}", pluralize(self.count, "time"));
+        if let Some(exit) = &self.last {
+            let cause = exit
+                .describe_error()
+                .unwrap_or_else(|| exit.describe_status());
+            text += &format!(", last with {cause}");
+        }
+        text
+    }
+}
+
+#[derive(Debug, Default)]
 struct Process {
     restarts: bool,
     /// Whether being ready shows anything, because the process has a port or responds to `init`.
@@ -44,10 +69,9 @@ struct Process {
     /// The start of the current process, unless it is down.
     started_ns: Option<u64>,
     max_uptime_ns: u64,
-    crash_count: u32,
+    crashes: Crashes,
     /// The crashes that neither a fault nor the startup explains.
-    unexcused_count: u32,
-    last_crash: Option<ExitSummary>,
+    unexcused: Crashes,
 }
 
 impl Process {
@@ -63,26 +87,14 @@ impl Process {
     }
 
     fn is_looping(&self) -> bool {
-        self.restarts && self.unexcused_count >= LOOP_CRASHES
+        self.restarts && self.unexcused.count >= LOOP_CRASHES
     }
 
     /// Returns whether the process has died soon after every start, whatever the excuse.
     fn has_never_worked(&self) -> bool {
-        self.crash_count >= LOOP_CRASHES
+        self.crashes.count >= LOOP_CRASHES
             && self.started_ns.is_none()
             && self.max_uptime_ns < MIN_UPTIME_NS
-    }
-
-    /// Describes the crashes, as in `worker crashed 3 times, last with exit code 1`.
-    fn describe(&self, name: &str) -> String {
-        let mut text = format!("{name} crashed {}", pluralize(self.crash_count, "time"));
-        if let Some(exit) = &self.last_crash {
-            let cause = exit
-                .describe_error()
-                .unwrap_or_else(|| exit.describe_status());
-            text += &format!(", last with {cause}");
-        }
-        text
     }
 }
 
@@ -167,10 +179,9 @@ impl CrashLoops {
             return;
         }
 
-        process.crash_count += 1;
-        process.last_crash = Some(exit.clone());
+        process.crashes.record(exit);
         if self.has_work_begun && !follows_fault && (was_serving || !is_starting_up) {
-            process.unexcused_count += 1;
+            process.unexcused.record(exit);
         }
     }
 
@@ -181,7 +192,7 @@ impl CrashLoops {
             if process.is_looping() {
                 let summary = format!(
                     "Crash loop without a fault: {}. See {name}.stderr.log.",
-                    process.describe(name)
+                    process.unexcused.describe(name)
                 );
                 let mut anomaly = Anomaly::new(AnomalyKind::ExitedEarly, summary);
                 anomaly.nodes.push(name.clone());
@@ -199,7 +210,7 @@ impl CrashLoops {
             .find(|(_, process)| process.has_never_worked())?;
         Some(format!(
             "Possible crash loop: {}. It never stayed up for a second.",
-            process.describe(name)
+            process.crashes.describe(name)
         ))
     }
 
@@ -208,9 +219,12 @@ impl CrashLoops {
         let counts: Vec<String> = self
             .processes
             .iter()
-            .filter(|(_, process)| process.crash_count > 0)
+            .filter(|(_, process)| process.crashes.count > 0)
             .map(|(name, process)| {
-                format!("{name} crashed {}", pluralize(process.crash_count, "time"))
+                format!(
+                    "{name} crashed {}",
+                    pluralize(process.crashes.count, "time")
+                )
             })
             .collect();
         (!counts.is_empty()).then(|| format!("{}, which `on_exit` allows.", format_list(&counts)))
