@@ -56,10 +56,8 @@ check: site ## Check formatting, lints, links and project conventions
 	@echo "check: all checks passed"
 
 docs: ## Regenerate the reference pages, and the command output shown in the documentation
-	@$(UPDATE) $(CARGO) test --locked --quiet --workspace --test fast docs::generated:: -- \
-		--include-ignored
-	@$(UPDATE) $(CARGO) test --locked --quiet --workspace --test slow -- \
-		--include-ignored _true thirty_submissions
+	@$(UPDATE) .ci/test --test fast -- --include-ignored docs::generated::
+	@$(UPDATE) .ci/test --test slow -- --include-ignored _true thirty_submissions
 
 site: target/tools/mkdocs-$(MKDOCS_MATERIAL_VERSION)/bin/mkdocs ## Build the documentation site in target/site, and check its links
 	@NO_MKDOCS_2_WARNING=1 $< build
