@@ -169,6 +169,12 @@ impl Model for Oracle {
 
     fn step(&self, state: &State, call: &Call) -> Option<State> {
         let mut next = state.clone();
+        // A history does not show which element is refused, so any indeterminate offer may succeed.
+        if call.output.is_none() && matches!(call.function, "offer" | "push_back") {
+            next.items.push_back(call.number);
+            return Some(next);
+        }
+
         let output = call.apply(&mut next);
         call.output
             .as_ref()
