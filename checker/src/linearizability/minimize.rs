@@ -22,8 +22,8 @@ use crate::linearizability::model::{Model, Role};
 /// Maximum window size for removing operations one by one. Larger windows take too long to search.
 const MAX_OPS: usize = 60;
 
-/// The step limit for [`remove_outright`]. A step of a custom model can be slow.
-const MAX_OUTRIGHT_STEPS: u64 = 2_000_000;
+/// The step limit for [`minimize_by_deletion`]. A step of a custom model can be slow.
+const MAX_DELETION_STEPS: u64 = 2_000_000;
 
 /// A window over the states and operations of the object type `O`.
 pub(super) type ObjectWindow<O> = Window<ObjectState<O>, ObjectOp<O>>;
@@ -37,8 +37,8 @@ pub(super) fn minimize<O: Object>(
     budget: &Budget<'_>,
 ) -> ObjectWindow<O> {
     if O::HAS_MANY_STATES {
-        let minimal = budget.with_step_limit(MAX_OUTRIGHT_STEPS, |budget| {
-            remove_outright(object, window, stuck, budget)
+        let minimal = budget.with_step_limit(MAX_DELETION_STEPS, |budget| {
+            minimize_by_deletion(object, window, stuck, budget)
         });
         if let Some(minimal) = minimal {
             return minimal;
@@ -92,10 +92,10 @@ fn remove_single_ops<O: Object>(
     window.subset(&kept)
 }
 
-/// Removes operations outright, because a search with many indeterminate ones is too slow. The
-/// rest must fail in the same way: only because of `stuck`, and only because of its timing if that
-/// was so before. Returns `None` if the removed operations turn out to explain the result.
-fn remove_outright<O: Object>(
+/// Deletes operations, because a search with many indeterminate ones is too slow. The rest must
+/// fail in the same way: only because of `stuck`, and only because of its timing if that was so
+/// before. Returns `None` if the deleted operations turn out to explain the result.
+fn minimize_by_deletion<O: Object>(
     object: &O,
     window: &ObjectWindow<O>,
     stuck: u32,

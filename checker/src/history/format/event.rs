@@ -1,5 +1,5 @@
-//! What the JSON and EDN parsers produce for a line: an event, or a whole operation with its
-//! client, function, input, output, start and end.
+//! A parsed line of JSON or EDN. It holds either an event, or a whole operation with its client,
+//! function, input, output, start and end.
 
 use std::borrow::Cow;
 

@@ -96,7 +96,7 @@ enum Take {
 struct Remaining {
     /// The puts that can be at the front.
     front: Vec<u32>,
-    /// The index from which on all puts are behind the front.
+    /// All puts at or after this index are behind the front.
     next: u32,
     /// The position before which no further take can take effect.
     now: u32,
@@ -115,7 +115,7 @@ impl<V: Copy + Eq> LazyQueue<'_, V> {
         &self.ops[index as usize]
     }
 
-    /// Returns the position from which on the queue is certain to hold a remaining value.
+    /// Returns the earliest position at which the queue is certain to hold a remaining value.
     fn first_completion(&self, state: &Remaining) -> u32 {
         let completions = state.front.iter().map(|&put| self.op(put).ret);
         completions.min().unwrap_or(NEVER)
