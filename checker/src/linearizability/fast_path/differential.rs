@@ -7,9 +7,10 @@ use std::fmt::Debug;
 use rand::RngExt;
 
 use super::FastPathResult;
+use crate::budget::Budget;
 use crate::history::TimedOp;
 use crate::linearizability::model::Model;
-use crate::linearizability::search::verify;
+use crate::linearizability::search::{SearchResult, search, verify};
 use crate::models::{Container, ContainerOp, Discipline};
 use crate::testing::oracle::{
     HistoryShape, SeededRng, choose, for_each_case, is_linearizable, one_in,
@@ -83,6 +84,33 @@ where
             outcome
         }
     }
+}
+
+/// Asserts that a specialized search agrees with the oracle on random histories, and that it blames
+/// the same operation as the general search.
+pub(crate) fn compare_search_with_oracle<M: Model>(
+    model: &M,
+    generate_history: impl Fn(&mut SeededRng) -> Vec<TimedOp<M::Op>>,
+    specialized_search: impl Fn(&[TimedOp<M::Op>]) -> SearchResult,
+) where
+    M::Op: Debug,
+{
+    let mut valid_count = 0;
+    let mut invalid_count = 0;
+    for_each_case(|seed, random| {
+        let ops = generate_history(random);
+        let result = specialized_search(&ops);
+        if let SearchResult::Linearizable(order) = result {
+            assert_eq!(verify(model, &ops, &order), Ok(()), "seed {seed}: {ops:#?}");
+            valid_count += 1;
+        } else {
+            assert!(!is_linearizable(model, &ops), "seed {seed}: {ops:#?}");
+            let expected = search(model, &ops, &Budget::DEFAULT, false);
+            assert_eq!(result, expected, "seed {seed}: {ops:#?}");
+            invalid_count += 1;
+        }
+    });
+    assert!(valid_count > 0 && invalid_count > 0);
 }
 
 /// Asserts that exactly the `expected` outcomes occurred.

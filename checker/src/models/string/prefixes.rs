@@ -98,8 +98,9 @@ mod tests {
 
     use super::*;
     use crate::budget::Budget;
-    use crate::linearizability::search::{SearchResult, search, verify};
-    use crate::testing::oracle::{HistoryShape, SeededRng, for_each_case, is_linearizable, one_in};
+    use crate::linearizability::fast_path::differential::compare_search_with_oracle;
+    use crate::linearizability::search::search;
+    use crate::testing::oracle::{HistoryShape, SeededRng, one_in};
 
     /// Some texts are prefixes or concatenations of others, and two share their first byte.
     const TEXTS: [&str; 6] = ["", "a", "b", "ab", "è", "é"];
@@ -126,28 +127,8 @@ mod tests {
 
     #[test]
     fn agrees_with_oracle_and_blames_the_same_read_as_the_full_model() {
-        let mut valid_count = 0;
-        let mut invalid_count = 0;
-        for_each_case(|seed, random| {
-            let ops = generate_history(random);
-            let result = search(&PrefixModel::new(&ops), &ops, &Budget::DEFAULT, true);
-            if let SearchResult::Linearizable(order) = result {
-                assert_eq!(
-                    verify(&StringModel, &ops, &order),
-                    Ok(()),
-                    "seed {seed}: {ops:#?}"
-                );
-                valid_count += 1;
-            } else {
-                assert!(
-                    !is_linearizable(&StringModel, &ops),
-                    "seed {seed}: {ops:#?}"
-                );
-                let expected = search(&StringModel, &ops, &Budget::DEFAULT, false);
-                assert_eq!(result, expected, "seed {seed}: {ops:#?}");
-                invalid_count += 1;
-            }
+        compare_search_with_oracle(&StringModel, generate_history, |ops| {
+            search(&PrefixModel::new(ops), ops, &Budget::DEFAULT, true)
         });
-        assert!(valid_count > 0 && invalid_count > 0);
     }
 }

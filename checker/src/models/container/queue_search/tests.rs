@@ -3,10 +3,11 @@
 use rand::RngExt;
 
 use super::*;
-use crate::linearizability::fast_path::differential::generate_container_history;
-use crate::linearizability::search::verify;
+use crate::linearizability::fast_path::differential::{
+    compare_search_with_oracle, generate_container_history,
+};
 use crate::models::container::spec::{Container, Discipline};
-use crate::testing::oracle::{SeededRng, for_each_case, is_linearizable};
+use crate::testing::oracle::SeededRng;
 
 /// Generates a history with one to four distinct values.
 fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<ContainerOp<u8>>> {
@@ -24,26 +25,9 @@ fn generate_history(random: &mut SeededRng) -> Vec<TimedOp<ContainerOp<u8>>> {
 #[test]
 fn agrees_with_oracle_and_blames_the_same_take_as_the_general_search() {
     let queue = Container::new(Discipline::Fifo);
-    let mut valid_count = 0;
-    let mut invalid_count = 0;
-    for_each_case(|seed, random| {
-        let ops = generate_history(random);
-        let result = search_takes(&ops, &Budget::DEFAULT, true).expect("no operation is a peek");
-        if let SearchResult::Linearizable(order) = result {
-            assert_eq!(
-                verify(&queue, &ops, &order),
-                Ok(()),
-                "seed {seed}: {ops:#?}"
-            );
-            valid_count += 1;
-        } else {
-            assert!(!is_linearizable(&queue, &ops), "seed {seed}: {ops:#?}");
-            let expected = search(&queue, &ops, &Budget::DEFAULT, false);
-            assert_eq!(result, expected, "seed {seed}: {ops:#?}");
-            invalid_count += 1;
-        }
+    compare_search_with_oracle(&queue, generate_history, |ops| {
+        search_takes(ops, &Budget::DEFAULT, true).expect("no operation is a peek")
     });
-    assert!(valid_count > 0 && invalid_count > 0);
 }
 
 #[test]
