@@ -194,10 +194,10 @@ fn priority_queue_skips_greatest_value() {
 fn early_pop_among_repeated_values_is_not_blamed_on_the_order() {
     let diagram = "0: |- push 1 -|  |- push 1 -|  |- pop 2 -|  |- push 2 -|";
     insta::assert_snapshot!(explain(ModelKind::Stack, diagram), @r"
-    taken-twice: Duplicate removal: by the time op 2 completed, 2 was added 0 times but 
-      removed once.
-    - Op 2 popped 2.
-    ops [2], proof [2]
+    taken-early: Premature removal: op 2 popped 2 before op 3 pushed it.
+    - Op 2 completed before op 3 started.
+    - No operation pushed that value earlier.
+    ops [2, 3], proof [2, 3]
     ");
 }
 

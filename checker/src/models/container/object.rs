@@ -286,7 +286,7 @@ impl Containers {
                 );
                 let steps = vec![
                     explainer.describe_order(take, put),
-                    format!("No other operation {added} that value.").into(),
+                    format!("No operation {added} that value earlier.").into(),
                 ];
                 (summary, steps)
             }

@@ -19,7 +19,7 @@ use crate::report::AnomalyKind;
 /// Finds a value that was taken more often than it was put. `ops` must be sorted by invocation.
 ///
 /// The witness lists the completed takes of the value and then its puts, starting from the last
-/// time that no copy remained.
+/// time that no copy remained. If a take precedes all puts, it lists that take and the first put.
 #[must_use]
 pub(crate) fn find_violation<V: Copy + Eq + Hash>(
     ops: &[TimedOp<ContainerOp<V>>],
@@ -38,8 +38,21 @@ pub(crate) fn find_violation<V: Copy + Eq + Hash>(
             subhistory.push(*timed);
         }
     }
+
+    let first_put = ops
+        .iter()
+        .position(|timed| timed.op == ContainerOp::Put(value));
+    let kind = match first_put {
+        None => AnomalyKind::UnexpectedValue,
+        Some(put) if puts.is_empty() => {
+            puts.push(put as u32);
+            subhistory.push(ops[put]);
+            AnomalyKind::TakeBeforePut
+        }
+        Some(_) => AnomalyKind::DuplicateTake,
+    };
     Some(Witness {
-        kind: AnomalyKind::DuplicateTake,
+        kind,
         ops: [takes, puts].concat(),
         subhistory,
     })
@@ -143,6 +156,14 @@ mod tests {
             generate_history,
             |ops, _| find_violation(ops).map(FastPathResult::NotLinearizable),
         );
-        assert_outcomes(&counts, &["left to the search", "taken-twice"]);
+        assert_outcomes(
+            &counts,
+            &[
+                "left to the search",
+                "never-put",
+                "taken-early",
+                "taken-twice",
+            ],
+        );
     }
 }
