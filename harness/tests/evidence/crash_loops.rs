@@ -9,7 +9,8 @@ fn worker_that_dies_at_every_start_fails() {
     env.assert_prints(
         "splitbrain test crash-loop/app.toml --seed 1",
         1,
-        "Crash loop without a fault: worker crashed ... ModuleNotFoundError",
+        "Crash loop without a fault: worker crashed ... ModuleNotFoundError ... \
+         It also crashed ... during startup or after a fault.",
     );
 }
 

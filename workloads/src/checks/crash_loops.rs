@@ -190,10 +190,18 @@ impl CrashLoops {
         let mut anomalies = Vec::new();
         for (name, process) in &self.processes {
             if process.is_looping() {
-                let summary = format!(
-                    "Crash loop without a fault: {}. See {name}.stderr.log.",
+                let mut summary = format!(
+                    "Crash loop without a fault: {}.",
                     process.unexcused.describe(name)
                 );
+                let excused_count = process.crashes.count - process.unexcused.count;
+                if excused_count > 0 {
+                    summary += &format!(
+                        " It also crashed {} during startup or after a fault.",
+                        pluralize(excused_count, "time")
+                    );
+                }
+                summary += &format!(" See {name}.stderr.log.");
                 let mut anomaly = Anomaly::new(AnomalyKind::ExitedEarly, summary);
                 anomaly.nodes.push(name.clone());
                 anomalies.push(anomaly);
