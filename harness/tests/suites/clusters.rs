@@ -135,7 +135,8 @@ fn each_item_passes_the_correct_program_and_catches_its_bugs() {
     assert_eq!(escaped, [""; 0]);
 }
 
-fn assert_no_traffic(env: &TestEnv, args: &str) {
+/// Asserts that a grade has no points, because of one of `anomalies`.
+fn assert_no_points(env: &TestEnv, args: &str, anomalies: &[&str]) {
     let grade = env.run_json(&format!("grade {args}"));
 
     assert_eq!(grade["points"], 0, "{grade:#}");
@@ -143,7 +144,8 @@ fn assert_no_traffic(env: &TestEnv, args: &str) {
     let checks = run["checks"].as_array().expect("checks");
     let is_found = checks
         .iter()
-        .any(|check| check["anomalies"][0]["type"] == "no-traffic");
+        .filter_map(|check| check["anomalies"][0]["type"].as_str())
+        .any(|kind| anomalies.contains(&kind));
     assert!(is_found, "{grade:#}");
 }
 
@@ -154,7 +156,7 @@ fn client_that_fakes_its_output_earns_no_points() {
     };
     let args = format!("quorum-kv --item peer2-left-out --dir {NODES_DIR}/quorum_fake");
 
-    assert_no_traffic(&env, &args);
+    assert_no_points(&env, &args, &["no-traffic"]);
 }
 
 #[test]
@@ -164,5 +166,6 @@ fn replicas_that_bypass_links_earn_no_points() {
     };
     let args = format!("quorum-kv-http --item calm --bin {NODES_DIR}/http_one_store.py -- tcp");
 
-    assert_no_traffic(&env, &args);
+    // In real time, the replicas reach each other, and the first shared value stops the run.
+    assert_no_points(&env, &args, &["no-traffic", "side-channel"]);
 }
