@@ -154,6 +154,21 @@ fn race_costs_only_its_own_item() {
 }
 
 #[test]
+fn brief_item_lasts_longer_in_real_time() {
+    let Some(env) = TestEnv::with_any_clock() else {
+        return;
+    };
+
+    let grade = env.run_json(
+        "grade quorum-kv-http --item races --time real --bin splitbrain -- node quorum-kv",
+    );
+
+    let run = &grade["items"][0]["runs"][0];
+    assert_eq!(run["options"]["time_limit"], 2.0, "{grade:#}");
+    assert_eq!(run["verdict"], "valid", "{grade:#}");
+}
+
+#[test]
 fn race_is_a_warning_in_gossip_glomers() {
     let Some(env) = set_up() else { return };
     let grade = "splitbrain grade gossip-glomers --item 2-races --bin relock.py";

@@ -11,6 +11,10 @@ use workloads::suite::{Item, RunItem};
 use super::{Grader, layout, points};
 use crate::run::{RunError, RunLocation, RunRequest, calibrate, reuse_run, run};
 
+/// The shortest time limit for an exploring item that runs in real time instead. Such items are
+/// brief, and on a busy machine they would end before each kind of request was sent.
+const MIN_REAL_TIME_LIMIT_S: f64 = 2.0;
+
 impl Grader<'_> {
     /// Runs an item with each of its seeds, until its score is certain.
     pub(super) async fn grade_runs(&mut self, item: &Item, run_item: &RunItem) -> ItemResult {
@@ -116,6 +120,7 @@ impl Grader<'_> {
             ));
         } else {
             *warning = Some("Warning: threads are explored only in virtual time.".to_owned());
+            request.options.time_limit = request.options.time_limit.max(MIN_REAL_TIME_LIMIT_S);
         }
 
         request.options.explore = None;
