@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use results::document::TimeMode;
 use results::quote::shell_quote;
 use results::run_dir::{SCENARIO_FILE, WORKLOAD_FILE};
 use workloads::random::Seed;
@@ -54,7 +55,13 @@ pub fn replay_command(directory: &Path) -> String {
 /// For a workload or scenario file, the command refers to the copy in the run directory `run`. That
 /// copy includes any rules that a suite added to the workload.
 #[must_use]
-pub fn test_command(program: &Program, seed: Seed, options: &RunOptions, run: &Path) -> String {
+pub fn test_command(
+    program: &Program,
+    seed: Seed,
+    options: &RunOptions,
+    time_mode: TimeMode,
+    run: &Path,
+) -> String {
     let mut command = match options.workload_text.as_deref() {
         Some(text) if workloads::loader::is_scenario_file(text) => {
             format!("splitbrain test {}", quote_path(&run.join(SCENARIO_FILE)))
@@ -78,6 +85,9 @@ pub fn test_command(program: &Program, seed: Seed, options: &RunOptions, run: &P
     let effective_options = scenario.without_ignored_options(options);
     for argument in effective_options.to_arguments(&scenario.options) {
         command += &format!(" {}", shell_quote(&argument));
+    }
+    if time_mode == TimeMode::Real {
+        command += " --time real";
     }
 
     command += &format_seed_and_sandbox(seed);
@@ -126,7 +136,13 @@ mod tests {
             ..RunOptions::default()
         };
         assert_eq!(
-            test_command(&program, Seed(42), &options, Path::new("run")),
+            test_command(
+                &program,
+                Seed(42),
+                &options,
+                TimeMode::Virtual,
+                Path::new("run")
+            ),
             "splitbrain test -w broadcast --bin './my node.py' --concurrency 2n --lenient \
              --nemesis partition,kill --time-limit 20 --seed 42 -- -v \"it's\""
         );

@@ -85,7 +85,8 @@ pub(super) fn write_verdict(
         replay: if replayable {
             replay_command(directory.path())
         } else {
-            test_command(program, plan.seed, &plan.options, directory.path())
+            let mode = run.reproducibility.mode;
+            test_command(program, plan.seed, &plan.options, mode, directory.path())
         },
         options: plan.options.to_fields().into(),
         stats: Stats {

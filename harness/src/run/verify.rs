@@ -93,7 +93,13 @@ pub(super) async fn verify_determinism(
             .level_reasons
             .push("a second run diverged".to_owned());
         verdict.replayable = false;
-        verdict.replay = test_command(program, plan.seed, &plan.options, first.path());
+        verdict.replay = test_command(
+            program,
+            plan.seed,
+            &plan.options,
+            verdict.time_mode,
+            first.path(),
+        );
     }
 
     first.write_verdict(&verdict)?;

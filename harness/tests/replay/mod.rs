@@ -16,6 +16,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 use serde_json::Value;
+use support::test_env::TestEnv;
 use support::{CommandExt, Output, binary, host};
 
 fn splitbrain(dir: &Path, args: &[&str]) -> Output {
@@ -299,4 +300,24 @@ fn shrink_and_replay_reject_invalid_input() {
     assert_plan_rejected(&plan, expected_error);
     let report = splitbrain(dir.path(), &["report", "run"]);
     assert!(report.stderr.contains(expected_error), "{report}");
+}
+
+#[test]
+fn printed_commands_keep_the_clock_and_the_verification() {
+    let Some(env) = TestEnv::new() else { return };
+    let test = "test -w echo --node-count 1 --time-limit 1";
+    let grade = "grade unique-ids --item alone";
+
+    for (command, flag) in [
+        (test, "--time real"),
+        (grade, "--time real"),
+        (grade, "--verify"),
+    ] {
+        let result = env.run_json(&format!(
+            "{command} {flag} --bin splitbrain -- node yes-man"
+        ));
+
+        let printed = result["replay"].as_str().expect("a command");
+        assert!(printed.contains(flag), "{printed}");
+    }
 }

@@ -73,7 +73,7 @@ impl Task for RunTask {
         }
 
         if run.verdict == Verdict::Valid {
-            run.replay = test_command(&self.program, self.seed, &self.options, &dir);
+            run.replay = test_command(&self.program, self.seed, &self.options, run.time_mode, &dir);
             keep_only_verdict(&dir, &run)?;
         } else if !self.must_fail {
             // Best effort: `splitbrain report` can regenerate the HTML report.

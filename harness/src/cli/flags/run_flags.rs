@@ -269,6 +269,7 @@ mod tests {
     use std::path::Path;
 
     use clap::Parser;
+    use results::document::TimeMode;
     use workloads::random::Seed;
     use workloads::{load_workload, resolve_scenario};
 
@@ -321,7 +322,13 @@ mod tests {
     /// Asserts that the rerun command of `options` parses, and yields them again.
     fn assert_round_trip(options: &RunOptions, defaults: &RunOptions) {
         let program = Program::new("node", &[]);
-        let command = test_command(&program, Seed(1), options, Path::new("run"));
+        let command = test_command(
+            &program,
+            Seed(1),
+            options,
+            TimeMode::Virtual,
+            Path::new("run"),
+        );
         let parsed = Cli::try_parse_from(shlex::split(&command).expect("valid quoting"));
         let Command::Test(args) = parsed.expect(&command).command else {
             panic!("{command}");
