@@ -9,7 +9,7 @@ use checker::history::{
     History, HistoryReader, ParsedHistory, read_diagram, read_edn, read_json_lines,
 };
 use checker::report::{Report, UnsupportedOp};
-use checker::{Budget, Guarantee};
+use checker::{Budget, EventKind, Guarantee, Verdict};
 use written::FuzzCase;
 
 /// Fuzzes the JSON Lines reader. Reading the input at once and in small chunks must give the same
@@ -67,7 +67,11 @@ pub fn fuzz_checker(bytes: &[u8]) {
         return;
     };
     let text = &case.text;
-    assert_eq!(plain_report.verdict(), search_report.verdict(), "{text}");
+    match (plain_report.verdict(), search_report.verdict()) {
+        // Only the search counts it as evidence that distinct elements were new.
+        (Verdict::Unknown, Verdict::Valid) if only_adds_succeeded(&history) => {}
+        (plain, searched) => assert_eq!(plain, searched, "{text}"),
+    }
 
     let model = case.model;
     let levels = Guarantee::supported_levels(model);
@@ -99,4 +103,12 @@ pub fn fuzz_checker(bytes: &[u8]) {
 
 fn check_history(case: &FuzzCase, history: &History) -> Result<Report, UnsupportedOp> {
     case.model.check(&case.settings, history, &Budget::DEFAULT)
+}
+
+fn only_adds_succeeded(history: &History) -> bool {
+    history
+        .ops()
+        .iter()
+        .filter(|op| op.outcome == EventKind::Ok)
+        .all(|op| history.function_name(op) == "add")
 }

@@ -23,3 +23,8 @@ proptest! {
         checker_fuzz::fuzz_checker(&bytes);
     }
 }
+
+#[test]
+fn set_without_a_completed_read_may_be_unknown() {
+    checker_fuzz::fuzz_checker(&[109, 85, 117, 0, 0, 117, 116, 232, 97, 111, 85]);
+}
