@@ -164,6 +164,8 @@ fn brief_item_lasts_longer_in_real_time() {
     );
 
     let run = &grade["items"][0]["runs"][0];
+    let note = grade["items"][0]["note"].as_str().expect("a note");
+    assert!(note.ends_with("a time limit of 2 s."), "{note}");
     assert_eq!(run["options"]["time_limit"], 2.0, "{grade:#}");
     assert_eq!(run["verdict"], "valid", "{grade:#}");
 }

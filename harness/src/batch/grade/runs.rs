@@ -119,8 +119,12 @@ impl Grader<'_> {
                 explored.summary
             ));
         } else {
-            *warning = Some("Warning: threads are explored only in virtual time.".to_owned());
-            request.options.time_limit = request.options.time_limit.max(MIN_REAL_TIME_LIMIT_S);
+            let time_limit = request.options.time_limit.max(MIN_REAL_TIME_LIMIT_S);
+            request.options.time_limit = time_limit;
+            *warning = Some(format!(
+                "Warning: threads are explored only in virtual time. This item ran in real time, \
+                 with a time limit of {time_limit} s."
+            ));
         }
 
         request.options.explore = None;
