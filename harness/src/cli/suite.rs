@@ -16,7 +16,7 @@ use super::{FatalError, scenario, workload};
 use crate::batch::grade::{GradeRequest, GradeTarget, SuiteSource};
 use crate::batch::inputs::{self, Fact};
 use crate::program::Program;
-use crate::run::{ClockMode, grade_command};
+use crate::run::{ClockMode, ExecutionMode, grade_command};
 
 /// Maximum nesting depth of suites.
 const MAX_DEPTH: usize = 4;
@@ -160,13 +160,14 @@ impl SuiteSource for SuiteSelection {
     }
 
     fn command(&self, target: &GradeTarget) -> String {
-        let mut flags = self.strictness.to_flags();
-        if target.clock == ClockMode::Real {
-            flags += " --time real";
-        }
-        if target.verify {
-            flags += " --verify";
-        }
+        let mode = if target.clock == ClockMode::Real {
+            ExecutionMode::RealTime
+        } else if target.verify {
+            ExecutionMode::Verified
+        } else {
+            ExecutionMode::Default
+        };
+        let flags = self.strictness.to_flags() + mode.flag();
         grade_command(
             target.program.as_ref(),
             target.dir.as_deref(),

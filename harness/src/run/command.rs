@@ -11,6 +11,38 @@ use workloads::{RunOptions, resolve_scenario};
 use crate::program::Program;
 use crate::sandbox_policy;
 
+/// How `test` or `grade` executes a plan. It affects the verdict, so a command must repeat it.
+#[derive(Clone, Copy, Debug)]
+pub enum ExecutionMode {
+    /// Once, with the default clock.
+    Default,
+    /// Once, in real time.
+    RealTime,
+    /// Twice in virtual time, to verify determinism.
+    Verified,
+}
+
+impl ExecutionMode {
+    /// Returns the flag that selects this mode with a leading space, or an empty string.
+    #[must_use]
+    pub fn flag(self) -> &'static str {
+        match self {
+            Self::Default => "",
+            Self::RealTime => " --time real",
+            Self::Verified => " --verify",
+        }
+    }
+}
+
+impl From<TimeMode> for ExecutionMode {
+    fn from(time_mode: TimeMode) -> Self {
+        match time_mode {
+            TimeMode::Virtual => Self::Default,
+            TimeMode::Real => Self::RealTime,
+        }
+    }
+}
+
 /// Returns the `splitbrain grade` command that grades the program again with the same seed. `flags`
 /// must be shell-quoted, with a leading space.
 #[must_use]
@@ -59,7 +91,7 @@ pub fn test_command(
     program: &Program,
     seed: Seed,
     options: &RunOptions,
-    time_mode: TimeMode,
+    mode: ExecutionMode,
     run: &Path,
 ) -> String {
     let mut command = match options.workload_text.as_deref() {
@@ -86,10 +118,8 @@ pub fn test_command(
     for argument in effective_options.to_arguments(&scenario.options) {
         command += &format!(" {}", shell_quote(&argument));
     }
-    if time_mode == TimeMode::Real {
-        command += " --time real";
-    }
 
+    command += mode.flag();
     command += &format_seed_and_sandbox(seed);
     command += &format_program_args(&program.args);
     command
@@ -140,7 +170,7 @@ mod tests {
                 &program,
                 Seed(42),
                 &options,
-                TimeMode::Virtual,
+                ExecutionMode::Default,
                 Path::new("run")
             ),
             "splitbrain test -w broadcast --bin './my node.py' --concurrency 2n --lenient \

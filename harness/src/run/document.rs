@@ -13,7 +13,7 @@ use workloads::Scenario;
 use workloads::event::ExitStatus;
 
 use super::clock::Reproducibility;
-use super::command::{replay_command, test_command};
+use super::command::{ExecutionMode, replay_command, test_command};
 use super::{caveats, setup};
 use crate::diagnose::StopReason;
 use crate::driver;
@@ -85,7 +85,7 @@ pub(super) fn write_verdict(
         replay: if replayable {
             replay_command(directory.path())
         } else {
-            let mode = run.reproducibility.mode;
+            let mode = ExecutionMode::from(run.reproducibility.mode);
             test_command(program, plan.seed, &plan.options, mode, directory.path())
         },
         options: plan.options.to_fields().into(),

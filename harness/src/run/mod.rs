@@ -71,7 +71,7 @@ use clock::select_clock;
 use cluster::Preparation;
 pub use cluster::{MissingPackages, check_packages};
 pub(crate) use cluster::{add_scenario, named_programs};
-pub use command::{grade_command, replay_command, test_command};
+pub use command::{ExecutionMode, grade_command, replay_command, test_command};
 pub use describe::DescribedLine;
 use host::Host;
 pub use journal_diff::{Comparison, Divergence, compare_runs};

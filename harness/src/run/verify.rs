@@ -10,7 +10,7 @@ use results::{RunDir, VerdictDocument};
 
 use super::clock::SIMULATION_CHECK_NAME;
 use super::diff_summary::format_summary;
-use super::{ClockMode, RunError, RunLocation, log_paths, run_plan, test_command};
+use super::{ClockMode, ExecutionMode, RunError, RunLocation, log_paths, run_plan, test_command};
 use crate::driver::cancellation::Cancellation;
 use crate::plan::Plan;
 use crate::program::Program;
@@ -97,7 +97,7 @@ pub(super) async fn verify_determinism(
             program,
             plan.seed,
             &plan.options,
-            verdict.time_mode,
+            ExecutionMode::Verified,
             first.path(),
         );
     }

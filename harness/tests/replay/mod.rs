@@ -198,6 +198,9 @@ fn verify_detects_state_kept_between_runs() {
         "{summary}"
     );
     assert!(dir.path().join("run~/verdict.json").is_file());
+
+    let command = verdict["replay"].as_str().expect("a command");
+    assert!(command.contains(" --verify"), "{command}");
 }
 
 #[test]

@@ -27,7 +27,7 @@ use crate::batch::rerun::shrink::shrink;
 use crate::program::Program;
 use crate::run::recorded_run::RecordedRun;
 use crate::run::report::save_html;
-use crate::run::{self, ClockMode, RunLocation, RunRequest, test_command};
+use crate::run::{self, ClockMode, ExecutionMode, RunLocation, RunRequest, test_command};
 
 /// The limits for shrinking one failure of a campaign.
 const SHRINK_LIMITS: SearchLimits = SearchLimits {
@@ -73,7 +73,8 @@ impl Task for RunTask {
         }
 
         if run.verdict == Verdict::Valid {
-            run.replay = test_command(&self.program, self.seed, &self.options, run.time_mode, &dir);
+            let mode = ExecutionMode::from(run.time_mode);
+            run.replay = test_command(&self.program, self.seed, &self.options, mode, &dir);
             keep_only_verdict(&dir, &run)?;
         } else if !self.must_fail {
             // Best effort: `splitbrain report` can regenerate the HTML report.

@@ -269,14 +269,13 @@ mod tests {
     use std::path::Path;
 
     use clap::Parser;
-    use results::document::TimeMode;
     use workloads::random::Seed;
     use workloads::{load_workload, resolve_scenario};
 
     use super::*;
     use crate::cli::args::{Cli, Command};
     use crate::program::Program;
-    use crate::run::test_command;
+    use crate::run::{ExecutionMode, test_command};
 
     /// Two values for every option. The first is not the default.
     const VALUES: [(&str, &str, &str); 37] = [
@@ -326,7 +325,7 @@ mod tests {
             &program,
             Seed(1),
             options,
-            TimeMode::Virtual,
+            ExecutionMode::Default,
             Path::new("run"),
         );
         let parsed = Cli::try_parse_from(shlex::split(&command).expect("valid quoting"));
