@@ -5,6 +5,7 @@
 //! that any nondeterminism from the host shows up in the journal. `make nightly JOB=exact` repeats
 //! the runs a thousand times in total.
 
+mod abstract_sockets;
 mod compatibility;
 mod elsewhere;
 mod labrpc;

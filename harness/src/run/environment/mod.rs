@@ -46,7 +46,7 @@ pub fn capture_real_time(program: &Program, nodes_dir: &Path) -> EnvironmentDocu
 
 /// Name and version of the virtual clock. Increase the version whenever the same seed and program
 /// would produce a different run.
-const VIRTUAL_CLOCK: &str = "vtime/7";
+const VIRTUAL_CLOCK: &str = "vtime/8";
 
 /// Captures the environment of a run in virtual time. The nodes' directories are omitted, because
 /// their paths are constant.

@@ -22,6 +22,7 @@ mod datagrams;
 mod events;
 mod socket;
 mod tables;
+mod unix_names;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
@@ -41,6 +42,7 @@ use crate::model::footprint::{ENTRY_BYTES, Footprint, total_bytes};
 use crate::socket::{ConnectionId, End, Host, Side, SocketEvent, Timeouts};
 pub(crate) use datagrams::Mailbox;
 pub(crate) use socket::{Protocol, Socket, SocketState};
+use unix_names::UnixNames;
 
 /// The first port that is given to a socket that does not ask for one.
 const FIRST_EPHEMERAL_PORT: u16 = 49_152;
@@ -73,8 +75,7 @@ pub(crate) struct Network {
     udp_ports: BTreeSet<(usize, u16)>,
     listeners: Vec<Listener>,
     ends: BTreeMap<End, TracerEnd>,
-    /// The hosts of programs' own named Unix sockets.
-    unix_names: BTreeSet<(usize, Vec<u8>)>,
+    unix_names: UnixNames,
     /// Whether bytes were moved after the last check for threads to wake, so that time must not
     /// advance before the next `World::run`.
     has_pending_work: bool,
@@ -467,7 +468,7 @@ impl Footprint for Network {
         let outbox_bytes: usize = self.ends.values().map(|end| end.outbox.len()).sum();
         let entries = self.ends.len()
             + self.events.len()
-            + self.unix_names.len()
+            + self.unix_names.entry_count()
             + self.blocked_writers.len();
 
         total_bytes(self.sockets.values())

@@ -1,7 +1,6 @@
 //! Looks up and registers sockets on behalf of system calls.
 
-use std::collections::BTreeSet;
-
+use super::unix_names::UnixNames;
 use super::{Listener, Mailbox, Network, Socket};
 use crate::socket::End;
 use crate::tracer::state::ThreadId;
@@ -80,17 +79,13 @@ impl Network {
         self.mailboxes[index].pop();
     }
 
-    /// Records that a program's own Unix socket was bound on `host`. If hosts share their names,
-    /// the others lose this one.
-    pub(crate) fn bind_unix_name(&mut self, host: usize, name: Vec<u8>, shares_names: bool) {
-        if shares_names {
-            self.unix_names.retain(|(_, other)| *other != name);
-        }
-        self.unix_names.insert((host, name));
+    /// Returns the names of programs' own Unix sockets.
+    pub(crate) fn unix_names(&self) -> &UnixNames {
+        &self.unix_names
     }
 
-    /// Returns the names of programs' own Unix sockets, each with its host.
-    pub(crate) fn unix_names(&self) -> &BTreeSet<(usize, Vec<u8>)> {
-        &self.unix_names
+    /// Like [`Self::unix_names`], but mutable.
+    pub(crate) fn unix_names_mut(&mut self) -> &mut UnixNames {
+        &mut self.unix_names
     }
 }

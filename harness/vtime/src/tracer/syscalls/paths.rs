@@ -108,7 +108,7 @@ pub(super) fn translate(world: &World, call: &mut Syscall) {
     }
 }
 
-/// Translates the path in the address of a `bind` or `connect` call.
+/// Translates the path or abstract name in the address of a `bind` or `connect` call.
 pub(super) fn translate_address(world: &World, call: &mut Syscall) {
     translate_socket_address(world, call, 1);
 }
@@ -139,16 +139,23 @@ fn translate_socket_address(world: &World, call: &mut Syscall, index: usize) -> 
     let length = (call.int_arg(index + 1) as usize).min(size_of::<libc::sockaddr_un>());
     let address = call.memory.read_vec(call.args[index], length)?;
     let sun_path = address.strip_prefix(&family)?;
-    let given = sun_path.split(|byte| *byte == 0).next()?;
 
-    let real = real_path(world, call, Cwd(index), given)?;
+    let host = world.network.host_index(world.node_index(call.thread));
+    let real = if let Some(substitute) = world.network.unix_names().real_name(host, sun_path) {
+        substitute.to_vec()
+    } else {
+        let given = sun_path.split(|byte| *byte == 0).next()?;
+        let mut path = real_path(world, call, Cwd(index), given)?;
+        path.push(0);
+        path
+    };
     let real_address = [&family[..], &real].concat();
     if !write_path(call, PATH_ADDRESSES[0], &real_address) {
         return None;
     }
 
     call.args[index] = PATH_ADDRESSES[0];
-    call.args[index + 1] = real_address.len() as u64 + 1;
+    call.args[index + 1] = real_address.len() as u64;
     Some(())
 }
 

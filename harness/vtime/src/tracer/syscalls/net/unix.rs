@@ -13,7 +13,7 @@ use super::{
 use crate::model::paths::contents::USER_ID;
 use crate::sys::fd::open_in_root;
 use crate::tracer::World;
-use crate::tracer::syscalls::fd_probe::FdProbe;
+use crate::tracer::syscalls::fd_probe::{FdProbe, fd_target, socket_inode};
 use crate::tracer::syscalls::{Buffer, PathArg, Syscall, SyscallAction, fail_with};
 
 /// Size of `struct sockaddr_un`.
@@ -35,10 +35,9 @@ pub(super) fn handle(world: &mut World, call: &Syscall, socket_call: SocketCall)
             peer_credentials(world, call)
         }
         SocketCall::GetName | SocketCall::GetPeerName => socket_name(world, call),
-        SocketCall::Bind if checks_names => bind(world, call),
+        SocketCall::Bind => bind(world, call),
         SocketCall::Connect if checks_names => connect(world, call),
-        SocketCall::Bind
-        | SocketCall::Connect
+        SocketCall::Connect
         | SocketCall::Listen
         | SocketCall::GetOption
         | SocketCall::SetOption => Ok(SyscallAction::PassThrough),
@@ -78,14 +77,87 @@ fn bind(world: &mut World, call: &Syscall) -> NetResult {
 
     let args = [fd, sockaddr.address, sockaddr.length];
     let result = inject(world, call, call.number, &args);
-    if let Some(name) = identify(call, sockaddr)
-        && result.is_ok()
-    {
-        let host = world.network.host_index(node);
-        let shares_names = world.nodes[node].forbids_unix_sockets;
-        world.network.bind_unix_name(host, name, shares_names);
+    let Some(mut name) = identify(call, sockaddr) else {
+        return result.map(SyscallAction::Return);
+    };
+    match result {
+        Ok(_) => {}
+        Err(libc::EADDRINUSE) if is_abstract(&name) && !is_held_by_host(world, call, &name) => {
+            name = bind_substitute(world, call, sockaddr, &name)?;
+        }
+        Err(errno) => return Err(errno),
     }
-    result.map(SyscallAction::Return)
+
+    let host = calling_host(world, call);
+    let inode = socket_inode(&fd_target(call, call.int_arg(0))).ok_or(libc::EIO)?;
+    let shares_names = world.nodes[node].forbids_unix_sockets;
+    let names = world.network.unix_names_mut();
+    if shares_names {
+        names.forget(&name);
+    }
+    names.bind(host, name, inode);
+    Ok(SyscallAction::Return(0))
+}
+
+/// Returns whether the caller's host has an open socket with this name.
+fn is_held_by_host(world: &World, call: &Syscall, name: &[u8]) -> bool {
+    const INODE_COLUMN: usize = 6;
+
+    let host = calling_host(world, call);
+    let Some(inode) = world.network.unix_names().inode(host, name) else {
+        return false;
+    };
+    // The tracer does not see `close`, so only the kernel knows which sockets are open.
+    let Ok(table) = std::fs::read(format!("/proc/{}/net/unix", call.tid())) else {
+        return true;
+    };
+    String::from_utf8_lossy(&table)
+        .lines()
+        .filter_map(|row| row.split_whitespace().nth(INODE_COLUMN))
+        .any(|column| column.parse() == Ok(inode))
+}
+
+/// Binds the caller's socket to a free abstract name instead of `taken`, and returns that name.
+fn bind_substitute(
+    world: &mut World,
+    call: &Syscall,
+    sockaddr: Buffer,
+    taken: &[u8],
+) -> Result<Vec<u8>, i32> {
+    // If the address ends after the family, the kernel chooses the name.
+    let args = [call.args[0], sockaddr.address, PATH_OFFSET as u64];
+    inject(world, call, libc::SYS_bind, &args)?;
+    let real = real_address(world, call, libc::SYS_getsockname)?.split_off(PATH_OFFSET);
+
+    let host = calling_host(world, call);
+    world
+        .network
+        .unix_names_mut()
+        .substitute(host, taken, real.clone());
+    // On a network, `check_access` sees all traffic, so an unused socket need not be reported.
+    if !world.network.has_hosts() {
+        report_substitute(world, call);
+    }
+    Ok(real)
+}
+
+/// Records that the caller may notice a substitute name. Neither the address of a sender nor the
+/// destination of `sendmsg` is translated.
+fn report_substitute(world: &mut World, call: &Syscall) {
+    let node = world.node_index(call.thread);
+    world.diagnostics.record_nondeterminism(
+        Some(node),
+        "uses an abstract Unix socket name that another node or program holds, and has no \
+         network namespace",
+    );
+}
+
+fn calling_host(world: &World, call: &Syscall) -> usize {
+    world.network.host_index(world.node_index(call.thread))
+}
+
+fn is_abstract(name: &[u8]) -> bool {
+    name.starts_with(&[0])
 }
 
 /// Passes `connect` to the kernel if the name belongs to the caller's host.
@@ -109,25 +181,36 @@ fn autobind_address(world: &mut World, call: &Syscall) -> Buffer {
     }
 }
 
-/// Handles `getsockname` and `getpeername`, and translates the path in the result.
+/// Handles `getsockname` and `getpeername`, and translates the name in the result.
 fn socket_name(world: &mut World, call: &Syscall) -> NetResult {
+    let mut address = real_address(world, call, call.number)?;
+
+    let name = &address[PATH_OFFSET..];
+    let host = calling_host(world, call);
+    let visible = match world.network.unix_names().visible_name(host, name) {
+        Some(abstract_name) => Some(abstract_name.to_vec()),
+        None => world.aliases().visible_path(name),
+    };
+    if let Some(visible) = visible {
+        address.splice(PATH_OFFSET.., visible);
+    }
+    write_name(call, AddressOutput::from_call(call), &address)
+}
+
+/// Runs `getsockname` or `getpeername` on the caller's socket, and returns the `sockaddr_un`.
+fn real_address(world: &mut World, call: &Syscall, number: i64) -> Result<Vec<u8>, i32> {
     const LENGTH_POINTER: u64 = ARGUMENT;
     const BUFFER: u64 = ARGUMENT + 8;
 
     let fd = call.args[0];
     write_memory(call, LENGTH_POINTER, &SOCKADDR_UN_BYTES.to_le_bytes())?;
-    inject(world, call, call.number, &[fd, BUFFER, LENGTH_POINTER])?;
+    inject(world, call, number, &[fd, BUFFER, LENGTH_POINTER])?;
 
     // The program can write to this page. The kernel counts a null byte even after a full path.
     let length = call.memory.read_u32(LENGTH_POINTER).ok_or(libc::EFAULT)? as usize;
-    let mut name = call
-        .memory
+    call.memory
         .read_vec(BUFFER, length.clamp(PATH_OFFSET, SOCKADDR_UN_BYTES + 1))
-        .ok_or(libc::EFAULT)?;
-    if let Some(path) = world.aliases().visible_path(&name[PATH_OFFSET..]) {
-        name.splice(PATH_OFFSET.., path);
-    }
-    write_name(call, AddressOutput::from_call(call), &name)
+        .ok_or(libc::EFAULT)
 }
 
 /// Handles `SO_PEERCRED`, by which PostgreSQL and MariaDB authenticate local clients.
@@ -150,15 +233,26 @@ pub(super) fn check_access(
     call_name: &str,
     address: Buffer,
 ) -> Result<(), i32> {
-    let host = world.network.host_index(world.node_index(call.thread));
-    let key = (host, identify(call, address).ok_or(libc::ENOENT)?);
+    let host = calling_host(world, call);
+    let name = identify(call, address).ok_or(libc::ENOENT)?;
     let names = world.network.unix_names();
-    if names.contains(&key) {
+    if names.real_name(host, &name).is_some() {
+        let refusal = format!(
+            "called {call_name}() with an abstract name that another node or program holds"
+        );
+        let node = world.node_index(call.thread);
+        world.diagnostics.record_refusal(node, refusal);
+        report_substitute(world, call);
+        return Err(libc::ECONNREFUSED);
+    }
+    if names.inode(host, &name).is_some() {
+        if names.has_substitutes(host) {
+            report_substitute(world, call);
+        }
         return Ok(());
     }
 
-    let (_, name) = key;
-    if names.iter().any(|(_, other)| *other == name) {
+    if names.is_known(&name) {
         let description = format!(
             "{call_name}() to a Unix socket of another node, which would bypass the network"
         );
@@ -171,9 +265,8 @@ pub(super) fn check_access(
 fn identify(call: &Syscall, sockaddr: Buffer) -> Option<Vec<u8>> {
     let length = (sockaddr.length as u32 as usize).min(SOCKADDR_UN_BYTES);
     let bytes = call.memory.read_vec(sockaddr.address, length)?;
-    let name = bytes.get(PATH_OFFSET..)?;
-    let is_abstract = *name.first()? == 0;
-    if is_abstract {
+    let name = bytes.get(PATH_OFFSET..).filter(|name| !name.is_empty())?;
+    if is_abstract(name) {
         return Some(name.to_vec());
     }
 
