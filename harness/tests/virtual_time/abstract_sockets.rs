@@ -86,3 +86,20 @@ fn sendmsg_to_a_taken_name_is_not_the_fault_of_the_program() {
 
     assert_eq!(taken["verdict"], "unknown", "{taken:#}");
 }
+
+#[test]
+fn nodes_without_a_network_can_bind_the_same_name() {
+    let Some(env) = TestEnv::new() else { return };
+    let env = env.with_container();
+    env.write("node.py", include_str!("../fixtures/nodes/echo_after.py"));
+    let code = r"from socket import *; own = create_server('\0node-$$', family=AF_UNIX)";
+    let test = "without namespaces splitbrain test -w echo --node-count 2 --time-limit 1";
+
+    let output = env.assert_exits(
+        &format!("{test} --format json --bin node.py -- \"{code}\""),
+        0,
+    );
+
+    let reasons = output.json()["level_reasons"].to_string();
+    assert!(reasons.contains("abstract Unix socket"), "{output}");
+}

@@ -236,6 +236,7 @@ pub(super) fn check_access(
     let host = calling_host(world, call);
     let name = identify(call, address).ok_or(libc::ENOENT)?;
     let names = world.network.unix_names();
+    // Only `sendmsg` gets here with a name that has not been translated.
     if names.real_name(host, &name).is_some() {
         let refusal = format!(
             "called {call_name}() with an abstract name that another node or program holds"
