@@ -10,9 +10,10 @@ use serde_json::Value;
 use support::proc::{self, find_pids_by_arg, wait_until};
 use support::program::{Program, python_node};
 use support::run::{RunBuilder, RunHandle, RunOutput};
+use workloads::Event;
 use workloads::event::MessageEventKind;
 
-use crate::replay::journal::{messages, read_events};
+use crate::replay::journal::stream_events;
 
 /// Creates a Python node with a unique marker argument by which its processes can be found. Returns
 /// the node and the marker.
@@ -77,11 +78,17 @@ fn assert_run_dir_is_readable(dir: &Path) {
         .collect();
     assert!(lines.iter().filter(|line| line["type"] == "ok").count() > 5);
 
-    let journal = read_events(dir);
-    let responses = messages(&journal)
-        .filter(|message| message.kind == MessageEventKind::Send)
-        .filter(|message| message.body.get().contains("echo_ok"));
-    assert!(responses.count() > 5, "too few responses in the journal");
+    let response_count = journal_responses(dir).count();
+    assert!(response_count > 5, "too few responses in the journal");
+}
+
+fn journal_responses(dir: &Path) -> impl Iterator<Item = Event> {
+    stream_events(dir).filter(|event| match event {
+        Event::Message(message) => {
+            message.kind == MessageEventKind::Send && message.body.get().contains("echo_ok")
+        }
+        _ => false,
+    })
 }
 
 #[test]
@@ -202,6 +209,10 @@ fn sigkill_leaves_readable_run_dir_and_no_nodes() {
         return;
     };
     let running = start_and_wait_for_ops(&node);
+    // The journal and the history are flushed separately.
+    wait_until("responses in the journal", || {
+        journal_responses(&running.dir).nth(5).is_some()
+    });
 
     send_signal(&running, Signal::SIGKILL);
     let outcome = running.wait();

@@ -9,11 +9,15 @@ use workloads::event::{FaultEvent, MessageEvent};
 
 /// Reads the events of a run directory, which may be incomplete.
 pub(crate) fn read_events(dir: &Path) -> Vec<Event> {
+    stream_events(dir).collect()
+}
+
+/// Like [`read_events`], but lazy, for a journal that is still growing.
+pub(crate) fn stream_events(dir: &Path) -> impl Iterator<Item = Event> {
     let run = RunDir::open(dir).expect("failed to open the run");
     EventReader::open(&run)
         .expect("failed to open the events")
         .map(|event| event.expect("failed to read an event"))
-        .collect()
 }
 
 /// Iterates over the message events among `events`.
