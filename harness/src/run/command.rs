@@ -11,7 +11,8 @@ use workloads::{RunOptions, resolve_scenario};
 use crate::program::Program;
 use crate::sandbox_policy;
 
-/// How `test` or `grade` executes a plan. It affects the verdict, so a command must repeat it.
+/// The execution mode of `test` or `grade`. Rerun commands include it because it can change the
+/// verdict.
 #[derive(Clone, Copy, Debug)]
 pub enum ExecutionMode {
     /// Once, with the default clock.
