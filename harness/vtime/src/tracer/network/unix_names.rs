@@ -3,7 +3,7 @@
 //! Without a network namespace, all programs on a machine share one set of abstract names. If
 //! another host or another run holds a name, the socket is bound to a substitute.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// An abstract name with its leading null byte, or a key that identifies a socket file.
 type Name = Vec<u8>;
@@ -11,8 +11,9 @@ type Name = Vec<u8>;
 /// The names that each host has bound. Hosts are given by their indices.
 #[derive(Default)]
 pub(crate) struct UnixNames {
-    /// The inode number of the last socket that was bound, by host and real name.
-    inodes: BTreeMap<(usize, Name), u64>,
+    /// The host, real name and inode number of every socket that was bound. Sockets of different
+    /// types can have the same abstract name.
+    bindings: BTreeSet<(usize, Name, u64)>,
     /// The real name, by host and the abstract name that programs see.
     substitutes: BTreeMap<(usize, Name), Name>,
 }
@@ -20,22 +21,24 @@ pub(crate) struct UnixNames {
 impl UnixNames {
     /// Records that the socket `inode` was bound on `host`.
     pub(crate) fn bind(&mut self, host: usize, name: Name, inode: u64) {
-        self.inodes.insert((host, name), inode);
+        self.bindings.insert((host, name, inode));
     }
 
-    /// Takes `name` from all hosts.
-    pub(crate) fn forget(&mut self, name: &[u8]) {
-        self.inodes.retain(|(_, other), _| other != name);
+    /// Removes `name` from all hosts except `host`.
+    pub(crate) fn remove_from_others(&mut self, host: usize, name: &[u8]) {
+        self.bindings
+            .retain(|(owner, other, _)| *owner == host || other != name);
     }
 
-    /// Returns the last socket that `host` bound to `name`. It may have been closed since.
-    pub(crate) fn inode(&self, host: usize, name: &[u8]) -> Option<u64> {
-        self.inodes.get(&(host, name.to_vec())).copied()
+    /// Returns the sockets that `host` has bound to `name`, including closed ones.
+    pub(crate) fn inodes(&self, host: usize, name: &[u8]) -> impl Iterator<Item = u64> {
+        let range = (host, name.to_vec(), 0)..=(host, name.to_vec(), u64::MAX);
+        self.bindings.range(range).map(|(_, _, inode)| *inode)
     }
 
     /// Returns whether any host has bound `name`.
     pub(crate) fn is_known(&self, name: &[u8]) -> bool {
-        self.inodes.keys().any(|(_, other)| other == name)
+        self.bindings.iter().any(|(_, other, _)| other == name)
     }
 
     /// Records that `real` replaces `taken`, which may itself be a substitute.
@@ -66,6 +69,6 @@ impl UnixNames {
 
     /// Returns the number of entries, which count toward the limit on the tracer's memory.
     pub(crate) fn entry_count(&self) -> usize {
-        self.inodes.len() + self.substitutes.len()
+        self.bindings.len() + self.substitutes.len()
     }
 }

@@ -4,6 +4,7 @@
 //! network, a program may only reach a name that was bound on its own host. The same rule protects
 //! the services of the real host if the sandbox cannot.
 
+use std::collections::BTreeSet;
 use std::os::unix::fs::MetadataExt;
 
 use super::{
@@ -93,7 +94,7 @@ fn bind(world: &mut World, call: &Syscall) -> NetResult {
     let shares_names = world.nodes[node].forbids_unix_sockets;
     let names = world.network.unix_names_mut();
     if shares_names {
-        names.forget(&name);
+        names.remove_from_others(host, &name);
     }
     names.bind(host, name, inode);
     Ok(SyscallAction::Return(0))
@@ -104,9 +105,10 @@ fn is_held_by_host(world: &World, call: &Syscall, name: &[u8]) -> bool {
     const INODE_COLUMN: usize = 6;
 
     let host = calling_host(world, call);
-    let Some(inode) = world.network.unix_names().inode(host, name) else {
+    let inodes: BTreeSet<u64> = world.network.unix_names().inodes(host, name).collect();
+    if inodes.is_empty() {
         return false;
-    };
+    }
     // The tracer does not see `close`, so only the kernel knows which sockets are open.
     let Ok(table) = std::fs::read(format!("/proc/{}/net/unix", call.tid())) else {
         return true;
@@ -114,7 +116,7 @@ fn is_held_by_host(world: &World, call: &Syscall, name: &[u8]) -> bool {
     String::from_utf8_lossy(&table)
         .lines()
         .filter_map(|row| row.split_whitespace().nth(INODE_COLUMN))
-        .any(|column| column.parse() == Ok(inode))
+        .any(|column| column.parse().is_ok_and(|inode| inodes.contains(&inode)))
 }
 
 /// Binds the caller's socket to a free abstract name instead of `taken`, and returns that name.
@@ -246,7 +248,7 @@ pub(super) fn check_access(
         report_substitute(world, call);
         return Err(libc::ECONNREFUSED);
     }
-    if names.inode(host, &name).is_some() {
+    if names.inodes(host, &name).next().is_some() {
         if names.has_substitutes(host) {
             report_substitute(world, call);
         }
