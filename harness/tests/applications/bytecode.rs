@@ -1,5 +1,7 @@
 //! The cache of compiled Python files.
 
+use support::require;
+
 use super::set_up;
 
 const IMPORTS: &str = "
@@ -12,9 +14,7 @@ sys.exit(f'{library.VALUE + own.VALUE} after compiling {compiled}')
 
 #[test]
 fn modules_are_compiled_before_the_run_and_after_an_edit() {
-    let Some(env) = set_up("hung-test") else {
-        return;
-    };
+    let env = require!(set_up("hung-test"));
     env.write("t.py", IMPORTS);
     env.assert_succeeds(
         "python3 -m venv --without-pip .venv && sed -i s,python3,.venv/bin/python, app.toml &&

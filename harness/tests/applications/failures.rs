@@ -1,14 +1,14 @@
 //! The individual test as the unit of failure.
 
+use support::{Skip, require};
+
 use super::set_up;
 
 const TEST: &str = "splitbrain test app.toml --seed 1";
 
 #[test]
 fn each_test_of_unittest_is_a_case() {
-    let Some(env) = set_up("unittest-failure") else {
-        return;
-    };
+    let env = require!(set_up("unittest-failure"));
     let report = "FAIL: ...test_sum failed in test_total.py:7: AssertionError: 41 != 42
         test_total.py:7: `self.assertEqual(total, 42)`";
 
@@ -31,15 +31,9 @@ fn each_test_of_unittest_is_a_case() {
 
 #[test]
 fn each_test_of_pytest_is_a_case() {
-    let Some(env) = set_up("pytest") else { return };
-    if env
-        .run_shell("/usr/bin/python3 -c 'import _pytest'")
-        .exit_code
-        != Some(0)
-    {
-        support::skip::report("pytest is not installed");
-        return;
-    }
+    let env = require!(set_up("pytest"));
+    let import = env.run_shell("/usr/bin/python3 -c 'import _pytest'");
+    require!(Skip::unless(import.is_success(), "pytest is not installed"));
 
     env.assert_prints(
         &format!("{TEST} --junit j.xml"),
@@ -57,9 +51,7 @@ fn each_test_of_pytest_is_a_case() {
 
 #[test]
 fn hung_test_gets_its_stacks() {
-    let Some(env) = set_up("hung-test") else {
-        return;
-    };
+    let env = require!(set_up("hung-test"));
     let frame = "t.py:3 in wait_for_reply";
 
     env.assert_prints(TEST, 1, frame);
@@ -77,9 +69,7 @@ fn hung_test_gets_its_stacks() {
 
 #[test]
 fn shrinking_keeps_the_failed_assertion() {
-    let Some(env) = set_up("two-bugs") else {
-        return;
-    };
+    let env = require!(set_up("two-bugs"));
     env.assert_prints(
         &format!("{TEST} --nemesis kill,pause --nemesis-interval 1"),
         1,
@@ -95,9 +85,7 @@ fn shrinking_keeps_the_failed_assertion() {
 
 #[test]
 fn shrinking_stops_a_run_at_its_timeout() {
-    let Some(env) = set_up("unittest-failure") else {
-        return;
-    };
+    let env = require!(set_up("unittest-failure"));
     env.assert_exits(TEST, 1);
     env.write("test_total.py", "sum(range(10 ** 12))");
 
@@ -110,9 +98,7 @@ fn shrinking_stops_a_run_at_its_timeout() {
 
 #[test]
 fn debugger_shows_the_objects_of_the_recorded_run() {
-    let Some(env) = set_up("debug-diverges") else {
-        return;
-    };
+    let env = require!(set_up("debug-diverges"));
     env.assert_exits(TEST, 1);
     let order = env.stdout("cut -d' ' -f2- runs/latest/nodes/t.stderr.log");
     assert!(order.starts_with('['), "{order}");
@@ -126,9 +112,7 @@ fn debugger_shows_the_objects_of_the_recorded_run() {
 
 #[test]
 fn debugger_stops_in_the_chosen_node_and_in_new_threads() {
-    let Some(env) = set_up("two-bugs") else {
-        return;
-    };
+    let env = require!(set_up("two-bugs"));
     env.assert_succeeds("sed -i 's/\"-S\", //' app.toml");
     env.write(
         "t.py",
@@ -153,9 +137,7 @@ fn debugger_stops_in_the_chosen_node_and_in_new_threads() {
 
 #[test]
 fn test_that_kills_its_runner_is_named() {
-    let Some(env) = set_up("unittest-failure") else {
-        return;
-    };
+    let env = require!(set_up("unittest-failure"));
     env.write(
         "test_total.py",
         "import os, unittest
@@ -175,9 +157,7 @@ unittest.main()",
 
 #[test]
 fn hung_test_releases_its_locks() {
-    let Some(env) = set_up("hung-test") else {
-        return;
-    };
+    let env = require!(set_up("hung-test"));
     env.write(
         "app.toml",
         "scenario.name = 's'

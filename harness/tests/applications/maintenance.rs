@@ -1,5 +1,6 @@
 //! The faults of everyday operation.
 
+use support::require;
 use support::test_env::TestEnv;
 
 use super::set_up;
@@ -22,9 +23,7 @@ fn run_with_fault(env: &TestEnv, keys: &str) {
 
 #[test]
 fn restart_waits_for_the_exit() {
-    let Some(env) = set_up("maintenance") else {
-        return;
-    };
+    let env = require!(set_up("maintenance"));
 
     run_with_fault(&env, "kind = 'restart', node = 'n0'");
 
@@ -39,9 +38,7 @@ fn restart_waits_for_the_exit() {
 
 #[test]
 fn restart_kills_after_the_grace_period() {
-    let Some(env) = set_up("maintenance") else {
-        return;
-    };
+    let env = require!(set_up("maintenance"));
     env.assert_succeeds("sed -i s/1.5/99/ app.toml");
 
     run_with_fault(&env, "kind = 'restart', node = 'n0'");
@@ -55,9 +52,7 @@ fn restart_kills_after_the_grace_period() {
 
 #[test]
 fn upgrade_restarts_one_node_at_a_time() {
-    let Some(env) = set_up("maintenance") else {
-        return;
-    };
+    let env = require!(set_up("maintenance"));
 
     run_with_fault(&env, "kind = 'upgrade', node = 'all'");
 
@@ -75,9 +70,7 @@ fn upgrade_restarts_one_node_at_a_time() {
 
 #[test]
 fn wipe_keeps_only_the_initial_files() {
-    let Some(env) = set_up("maintenance") else {
-        return;
-    };
+    let env = require!(set_up("maintenance"));
 
     run_with_fault(&env, "kind = 'wipe', node = 'n0'");
 
@@ -86,9 +79,7 @@ fn wipe_keeps_only_the_initial_files() {
 
 #[test]
 fn faults_that_cannot_apply_are_refused() {
-    let Some(env) = set_up("maintenance") else {
-        return;
-    };
+    let env = require!(set_up("maintenance"));
     env.assert_succeeds("sed -i 's/^upgrade.*/dir = \".\"/' app.toml");
     env.assert_succeeds("cp -r $FIXTURES/applications/hung-test .");
 
@@ -117,9 +108,7 @@ fn faults_that_cannot_apply_are_refused() {
 
 #[test]
 fn upgrade_happens_even_after_a_short_test() {
-    let Some(env) = set_up("maintenance") else {
-        return;
-    };
+    let env = require!(set_up("maintenance"));
     env.write(
         "app.toml",
         "scenario.name = 's'

@@ -10,11 +10,12 @@ mod failures;
 mod maintenance;
 mod search;
 
+use support::Skip;
 use support::test_env::TestEnv;
 
 /// Returns an environment with a copy of one of `fixtures/applications`.
-fn set_up(application: &str) -> Option<TestEnv> {
+fn set_up(application: &str) -> Result<TestEnv, Skip> {
     let env = TestEnv::with_exact_replay()?;
     env.assert_succeeds(&format!("cp -r $FIXTURES/applications/{application}/. ."));
-    Some(env)
+    Ok(env)
 }

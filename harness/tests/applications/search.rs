@@ -1,5 +1,6 @@
 //! Bugs that short faults at random times do not expose.
 
+use support::require;
 use support::test_env::TestEnv;
 
 use super::set_up;
@@ -8,9 +9,7 @@ const CAMPAIGN: &str = "splitbrain campaign campaign.toml -j1 --fail-fast";
 
 #[test]
 fn campaign_draws_long_outages() {
-    let Some(env) = TestEnv::with_exact_replay() else {
-        return;
-    };
+    let env = require!(TestEnv::with_exact_replay());
     env.assert_succeeds("cp -r $FIXTURES/unobserved/long-outage/. .");
 
     env.assert_prints(
@@ -22,18 +21,14 @@ fn campaign_draws_long_outages() {
 
 #[test]
 fn campaign_pauses_a_test() {
-    let Some(env) = set_up("paused-holder") else {
-        return;
-    };
+    let env = require!(set_up("paused-holder"));
 
     env.assert_prints(CAMPAIGN, 1, "the lease expired while it was held");
 }
 
 #[test]
 fn campaign_aims_at_a_rename() {
-    let Some(env) = set_up("checkpoint") else {
-        return;
-    };
+    let env = require!(set_up("checkpoint"));
 
     env.assert_prints(
         &format!("{CAMPAIGN} --out c"),
@@ -49,9 +44,7 @@ fn campaign_aims_at_a_rename() {
 
 #[test]
 fn fault_lands_between_two_system_calls() {
-    let Some(env) = set_up("checkpoint") else {
-        return;
-    };
+    let env = require!(set_up("checkpoint"));
     let test = "splitbrain test app.toml --seed 1 --nemesis kill --nemesis-interval 0.3";
 
     env.assert_prints(test, 0, "PASS");
@@ -76,9 +69,7 @@ fn fault_lands_between_two_system_calls() {
 /// The kernel retransmits the FIN of a killed process. A machine without power sends none.
 #[test]
 fn peer_learns_of_a_kill_after_a_partition() {
-    let Some(env) = set_up("checkpoint") else {
-        return;
-    };
+    let env = require!(set_up("checkpoint"));
     env.write(
         "server.py",
         "import socket\nsocket.create_server(('', 7000)).accept()[0].recv(1)",

@@ -1,7 +1,7 @@
 //! Tests that editing any input defeats every cache, and that nothing else does.
 
-use support::sample;
 use support::test_env::TestEnv;
+use support::{require, sample};
 
 /// A command that reuses earlier results.
 struct Cache {
@@ -123,7 +123,7 @@ fn editing_any_input_defeats_every_cache() {
     }
 
     for (command, edit) in sample::select(cases, 37) {
-        let Some(env) = TestEnv::new() else { return };
+        let env = require!(TestEnv::new());
         let script = format!("{command}; touch data; {command}; {edit}; {command}");
         let output = run_in_project(&env, &script);
 
@@ -136,7 +136,7 @@ fn editing_any_input_defeats_every_cache() {
 
 #[test]
 fn campaign_is_not_resumed_with_a_broken_program() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let script = "run() { sb campaign of-scenario.toml --out results; echo $?; }
         run; run; echo 'exit 1' > job.sh; run";
 
@@ -145,7 +145,7 @@ fn campaign_is_not_resumed_with_a_broken_program() {
 
 #[test]
 fn preparation_and_replay_notice_an_edited_file() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let script = "sb test prepare.toml --out runs/1; echo $?
         echo broken > data; sb test prepare.toml; echo $?
         splitbrain replay runs/1 | grep -c 'source file changed: data'";
@@ -155,7 +155,7 @@ fn preparation_and_replay_notice_an_edited_file() {
 
 #[test]
 fn shards_merge_despite_their_outputs_and_locations() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let script = "set -e
         (umask 077; cp -R $TOP $TOP/../clone)
         shard() {
@@ -177,7 +177,7 @@ fn shards_merge_despite_their_outputs_and_locations() {
 
 #[test]
 fn edited_submission_keeps_the_other_grades() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     // The argument makes the directory that contains the class an input.
     let script = "mv ../class .; cp -R class/ada class/bob
         run() { sb grade suite.toml --all class --out graded --csv grades.csv -- data; }

@@ -6,6 +6,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use serde_json::Value;
+use support::require;
 use support::test_env::TestEnv;
 use workloads::Bug;
 
@@ -97,7 +98,7 @@ fn is_detected(bug: &Bug, cells: &[Value]) -> bool {
 #[test]
 #[ignore = "slow"]
 fn zoo_campaign_finds_every_bug() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let mut undetected: Vec<_> = nodes::NODES
         .iter()
         .filter(|node| node.name != "raft")
@@ -150,7 +151,7 @@ fn start_and_kill(env: &TestEnv, args: &str, trial: u64) {
 fn killed_parallel_campaign_resumes_with_same_results() {
     const KILLS_PER_ROUND: u64 = 5;
 
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     env.write("c.toml", &counter_campaign("seeds = 5"));
     let serial = env.run_json("campaign c.toml --jobs 1 --out alone");
     let kills: u64 = std::env::var("KILLS").map_or(5, |kills| kills.parse().expect("bad KILLS"));
@@ -188,7 +189,7 @@ fn killed_parallel_campaign_resumes_with_same_results() {
 /// In most runs the node drops one request. In a few it loses writes instead.
 #[test]
 fn timeouts_do_not_hide_safety_violations() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     env.write(
         "c.toml",
         "campaign = { name = 'c', seeds = 8 }
@@ -233,9 +234,7 @@ fn timeouts_do_not_hide_safety_violations() {
 
 #[test]
 fn campaign_is_compared_with_the_previous_one() {
-    let Some(env) = TestEnv::with_tools(&["git"]) else {
-        return;
-    };
+    let env = require!(TestEnv::with_tools(&["git"]));
     env.write(
         "c.toml",
         "campaign = { name = 'nightly', seeds = 2 }
@@ -275,7 +274,7 @@ fn campaign_is_compared_with_the_previous_one() {
 
 #[test]
 fn failed_calibration_stops_the_campaign() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     env.write(
         "c.toml",
         "campaign = { name = 'c', minutes = 1 }
@@ -293,7 +292,7 @@ fn failed_calibration_stops_the_campaign() {
 /// The program runs Raft only in a cluster of five, and otherwise sends nothing to its peers.
 #[test]
 fn calibration_retries_with_five_nodes() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     env.write(
         "node.sh",
         r#"read -r init
@@ -316,7 +315,7 @@ fn calibration_retries_with_five_nodes() {
 
 #[test]
 fn time_budget_omits_runs_without_changing_them() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     env.write("timed.toml", &counter_campaign("minutes = 0.01"));
 
     env.assert_prints_with_any_verdict("splitbrain campaign timed.toml --out timed", "runs failed");
@@ -341,9 +340,7 @@ fn time_budget_omits_runs_without_changing_them() {
 
 #[test]
 fn controls_are_not_counted_but_can_void_campaign() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
 
     for (settings, exit_code, expected) in [
         ("must_fail = 'wrong'", 0, "PASS: 0 of 2 runs failed."),
@@ -361,7 +358,7 @@ fn controls_are_not_counted_but_can_void_campaign() {
 
 #[test]
 fn shrinks_reproducible_failure_and_flags_flaky_one() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let once = format!(
         "#!/bin/sh\nmkdir {} && exit 1\nexec splitbrain node g-counter\n",
         env.file_path("once").display()
@@ -399,9 +396,7 @@ fn shrinks_reproducible_failure_and_flags_flaky_one() {
 
 #[test]
 fn gitlab_template_shards_and_merges() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     env.write("c.toml", &counter_campaign("seeds = 2"));
 
     let script = "export CAMPAIGN=c.toml CI_NODE_TOTAL=2
@@ -414,7 +409,7 @@ fn gitlab_template_shards_and_merges() {
 
 #[test]
 fn untrusted_shard_cannot_escape_its_directory() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     env.write("c.toml", &counter_campaign("seeds = 1"));
     env.write("mine/secret", "");
     env.run_json("campaign c.toml --out c");
@@ -438,9 +433,7 @@ fn untrusted_shard_cannot_escape_its_directory() {
 
 #[test]
 fn timed_campaign_does_not_pass_until_dead_runs_are_repeated() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     env.write("state/armed", "");
     env.write(
         "killer/node.sh",

@@ -1,6 +1,7 @@
 //! Tests custom models, which are programs, in `check` and in workload files.
 
 use serde_json::Value;
+use support::require;
 use support::test_env::TestEnv;
 
 use super::histories::history;
@@ -33,9 +34,7 @@ fn check(env: &TestEnv, step: &str, args: &str) -> Value {
 
 #[test]
 fn model_decides_the_verdict() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
 
     assert_eq!(check(&env, APPEND, STREAM)["verdict"], "invalid");
 
@@ -45,9 +44,7 @@ fn model_decides_the_verdict() {
 
 #[test]
 fn broken_model_gives_unknown_with_its_error() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
 
     for (step, error) in [
         ("return 1 / 0", "ZeroDivisionError"),
@@ -67,9 +64,7 @@ fn broken_model_gives_unknown_with_its_error() {
 
 #[test]
 fn starter_model_checks_a_counter() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     env.assert_succeeds("splitbrain new python model");
     let path = env.stdout("find . -name model.py");
 
@@ -84,9 +79,7 @@ fn starter_model_checks_a_counter() {
 
 #[test]
 fn guide_holds_true() {
-    let Some(env) = TestEnv::with_exact_replay() else {
-        return;
-    };
+    let env = require!(TestEnv::with_exact_replay());
     env.check_doc_page("how-to/write-a-model.md");
 
     // The guide leaves a workload, a model and a node that is correct only on its own.
@@ -117,9 +110,7 @@ fn guide_holds_true() {
 
 #[test]
 fn rule_that_compares_messages_points_to_custom_models() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     let command = "splitbrain test -w $FIXTURES/histories/auction.toml --bin cat 2>&1";
 
     let errors = env.assert_exits(command, 78).stdout;

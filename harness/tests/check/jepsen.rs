@@ -2,7 +2,7 @@
 //! `fixtures/histories`.
 
 use support::test_env::TestEnv;
-use support::{CommandExt, Output, splitbrain};
+use support::{CommandExt, Output, require, splitbrain};
 
 use super::histories::history;
 use super::{check_exits, strip_timing, unwrap_lines};
@@ -98,9 +98,7 @@ fn cycle_is_explained_edge_by_edge() {
 
 #[test]
 fn cycle_is_drawn_in_html_and_dot() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     let file = "$FIXTURES/histories/write-skew.jsonl";
 
     env.assert_exits(
@@ -122,9 +120,7 @@ fn cycle_is_drawn_in_html_and_dot() {
 
 #[test]
 fn reads_a_store_directory() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     env.assert_succeeds(
         "mkdir -p store/bank/1; ln -s bank/1 store/latest; \
          cp $FIXTURES/histories/bank.edn store/bank/1/history.edn",
@@ -170,9 +166,7 @@ fn single_object_model_rejects_transactions() {
 
 #[test]
 fn hard_searches_end() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     env.assert_succeeds("cp $FIXTURES/histories/* .");
     let store_flags = "--clients 20 --keys 200 --writes-per-key 0 --lag 100";
     let checker = "splitbrain check - --level serializable";
@@ -191,9 +185,7 @@ fn hard_searches_end() {
 
 #[test]
 fn name_of_the_file_changes_no_verdict() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
 
     for (file, verdict) in [("no-reads.jsonl", "unknown"), ("bank.edn", "invalid")] {
         for name in ["history.edn", "counter.jsonl", "verdict.json"] {

@@ -1,11 +1,12 @@
 //! Checks the logs that people write themselves. The files are in `fixtures/logs`.
 
 use support::test_env::TestEnv;
+use support::{Skip, require};
 
 /// Runs `check` for each line of `cases`, which has the arguments, the exit code and a part of the
 /// output.
 fn assert_cases(cases: &str) {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     for case in cases.lines() {
         let columns: Vec<&str> = case.trim().split(" | ").collect();
         let [args, exit_code, text] = columns[..] else {
@@ -19,10 +20,10 @@ fn assert_cases(cases: &str) {
     }
 }
 
-fn set_up() -> Option<TestEnv> {
+fn set_up() -> Result<TestEnv, Skip> {
     let env = TestEnv::with_any_clock()?;
     env.assert_succeeds("cp $FIXTURES/logs/* .");
-    Some(env)
+    Ok(env)
 }
 
 #[test]
@@ -62,7 +63,7 @@ fn transactions_may_repeat_values_and_delete() {
         two-txns.edn --level parallel-snapshot-isolation | 2 | invalid value",
     );
 
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_succeeds(
         "python3 store.py snapshot 200 5 5 0.05 0 | splitbrain check - --level causal",
     );
@@ -101,7 +102,7 @@ fn kafka_histories_fail_as_in_jepsen() {
 
 #[test]
 fn threads_get_the_same_verdict_in_every_order_of_logging() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_succeeds("python3 record_threads.py | splitbrain check -");
 
     env.assert_succeeds("python3 record_orders.py");
@@ -125,7 +126,7 @@ fn threads_get_the_same_verdict_in_every_order_of_logging() {
 
 #[test]
 fn part_of_an_unordered_log_gets_no_verdict() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_prints(
         "(cat intervals.jsonl; echo '{') | splitbrain check -",
         65,
@@ -135,7 +136,7 @@ fn part_of_an_unordered_log_gets_no_verdict() {
 
 #[test]
 fn histories_that_are_easy_for_porcupine_are_decided() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     for (history, model) in [
         ("cas-register 3000 5 0.2 100", "cas-register"),
         ("set 2000 5 0.02 30", "set"),
@@ -149,7 +150,7 @@ fn histories_that_are_easy_for_porcupine_are_decided() {
 
 #[test]
 fn long_queue_with_repeated_values_is_decided() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_succeeds(
         "python3 gen.py fifo-queue 3000 10 0.01 30 | splitbrain check - --model fifo-queue",
     );
@@ -157,7 +158,7 @@ fn long_queue_with_repeated_values_is_decided() {
 
 #[test]
 fn stale_read_among_repeated_values_has_a_short_witness() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     for (model, settings) in [
         ("text", "1000 3 0 5 0.02 348"),
         ("set", "1000 3 0 20 0.02 1"),
@@ -173,7 +174,7 @@ fn stale_read_among_repeated_values_has_a_short_witness() {
 
 #[test]
 fn hard_level_does_not_hide_the_violation_of_an_easy_one() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_succeeds("python3 store.py lagging 5000 20 20 0 0.02 > lagging.edn");
     env.assert_prints(
         "splitbrain check lagging.edn --timeout 20 --level serializable,read-your-writes",

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use support::require;
 use support::test_env::TestEnv;
 
 /// Records a failing run in `run`.
@@ -38,7 +39,7 @@ print(server.getresponse().read())' "$(cut -d / -f 3 url)" "$(cut -d / -f 4 url)
 /// Runs the shell command `setup`, and then `splitbrain` with `args`. Asserts the exit code, and
 /// that the output matches `expected`, in which `...` matches any text.
 fn assert_case(setup: &str, args: &str, exit_code: i32, expected: &str) {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     if !setup.is_empty() {
         env.assert_succeeds(setup);
     }
@@ -87,9 +88,7 @@ commands! {
 
 #[test]
 fn every_command_has_a_case() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
 
     let commands = BTreeSet::from_iter(env.subcommands());
     let tested: BTreeSet<String> = TESTED_COMMANDS

@@ -1,21 +1,22 @@
 //! Tests that every command accepts sources, directories and archives as programs.
 
 use support::test_env::TestEnv;
+use support::{Skip, require};
 
 use crate::grading::submissions::ECHO;
 
 const TEST: &str = "test -w unique-ids --node-count 2 --rate 20 --time-limit 1 --seed 1";
 
 /// Returns an environment with a C node in `ids/`.
-fn c_env() -> Option<TestEnv> {
+fn c_env() -> Result<TestEnv, Skip> {
     let env = TestEnv::with_tools(&["cc"])?;
     env.assert_succeeds("mkdir ids; cp $FIXTURES/class/node.c ids");
-    Some(env)
+    Ok(env)
 }
 
 #[test]
 fn bin_accepts_source_directory_and_archive() {
-    let Some(env) = c_env() else { return };
+    let env = require!(c_env());
     env.write("ids/other.c", "int main() { this program is broken }");
     env.assert_succeeds("mkdir hw; cp ids/node.c hw; tar czf hw.tgz hw");
 
@@ -34,7 +35,7 @@ fn bin_accepts_source_directory_and_archive() {
 
 #[test]
 fn replay_builds_the_edited_source() {
-    let Some(env) = c_env() else { return };
+    let env = require!(c_env());
     env.assert_succeeds("sed -i 's/; count++/; count += 0/' ids/node.c");
     let run = env.run_json(&format!("{TEST} --out failed --bin ids/node.c"));
     assert_eq!(run["verdict"], "invalid");
@@ -45,7 +46,7 @@ fn replay_builds_the_edited_source() {
 
 #[test]
 fn script_needs_no_shebang_or_permission() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let with_crlf = format!("#!/usr/bin/env python3\n{ECHO}").replace('\n', "\r\n");
     env.write("a.py", &with_crlf);
     env.write("b.py", ECHO);
@@ -61,7 +62,7 @@ fn script_needs_no_shebang_or_permission() {
 
 #[test]
 fn campaign_and_suite_items_build_their_programs() {
-    let Some(env) = c_env() else { return };
+    let env = require!(c_env());
     let run = "workload = 'unique-ids', node_count = 2, rate = 20, time_limit = 1";
     let campaign = format!(
         "campaign = {{ name = 'c', seeds = 2 }}\n\

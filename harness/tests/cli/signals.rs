@@ -7,9 +7,10 @@ use std::path::Path;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
-use support::proc::{self, find_pids_by_arg, wait_until};
+use support::proc::{find_pids_by_arg, wait_until};
 use support::program::{Program, python_node};
 use support::run::{RunBuilder, RunHandle, RunOutput};
+use support::{Skip, host, require};
 use workloads::Event;
 use workloads::event::MessageEventKind;
 
@@ -17,15 +18,14 @@ use crate::replay::journal::stream_events;
 
 /// Creates a Python node with a unique marker argument by which its processes can be found. Returns
 /// the node and the marker.
-fn node_with_marker(functions: &str) -> Option<(Program, String)> {
+fn node_with_marker(functions: &str) -> Result<(Program, String), Skip> {
     let mut node = python_node(functions)?;
-    if !proc::require_procfs() {
-        return None;
-    }
+    host::procfs()?;
 
-    let marker = format!("--mark={}", node.dir().file_name()?.display());
+    let name = node.dir().file_name().expect("a name");
+    let marker = format!("--mark={}", name.display());
     node.args.push(marker.clone());
-    Some((node, marker))
+    Ok((node, marker))
 }
 
 /// Starts a long run on two nodes and waits until its history has at least 20 lines.
@@ -93,9 +93,7 @@ fn journal_responses(dir: &Path) -> impl Iterator<Item = Event> {
 
 #[test]
 fn sigint_saves_run_and_kills_nodes() {
-    let Some((node, marker)) = node_with_marker("def on(m): echo(m)") else {
-        return;
-    };
+    let (node, marker) = require!(node_with_marker("def on(m): echo(m)"));
     let running = start_and_wait_for_ops(&node);
 
     send_signal(&running, Signal::SIGINT);
@@ -127,9 +125,7 @@ def on(m):
 
 #[test]
 fn sigterm_kills_all_descendants() {
-    let Some((node, marker)) = node_with_marker(FORKING_NODE) else {
-        return;
-    };
+    let (node, marker) = require!(node_with_marker(FORKING_NODE));
     let running = start_and_wait_for_ops(&node);
     wait_until("all descendants", || {
         // Expect two nodes with three descendants each. Exclude the harness and its sandbox
@@ -150,9 +146,7 @@ fn sigterm_kills_all_descendants() {
 
 #[test]
 fn normal_exit_kills_all_descendants() {
-    let Some((node, marker)) = node_with_marker(FORKING_NODE) else {
-        return;
-    };
+    let (node, marker) = require!(node_with_marker(FORKING_NODE));
 
     let outcome = RunBuilder::echo(&node).flag("--node-count", "2").output();
 
@@ -167,9 +161,7 @@ def on_init(m):
     open('asked', 'w').close()
 def on(m):
     pass";
-    let Some((node, marker)) = node_with_marker(functions) else {
-        return;
-    };
+    let (node, marker) = require!(node_with_marker(functions));
 
     // Use real time, because the 1000-second timeout would expire instantly in virtual time.
     let running = long_run(&node)
@@ -189,9 +181,7 @@ def on(m):
 
 #[test]
 fn violation_before_interrupt_is_still_reported() {
-    let Some((node, _)) = node_with_marker("def on(m): write('?\\n'); echo(m)") else {
-        return;
-    };
+    let (node, _) = require!(node_with_marker("def on(m): write('?\\n'); echo(m)"));
     let running = start_and_wait_for_ops(&node);
 
     // SIGHUP (terminal closed) is handled like SIGTERM.
@@ -205,9 +195,7 @@ fn violation_before_interrupt_is_still_reported() {
 
 #[test]
 fn sigkill_leaves_readable_run_dir_and_no_nodes() {
-    let Some((node, marker)) = node_with_marker("def on(m): echo(m)") else {
-        return;
-    };
+    let (node, marker) = require!(node_with_marker("def on(m): echo(m)"));
     let running = start_and_wait_for_ops(&node);
     // The journal and the history are flushed separately.
     wait_until("responses in the journal", || {

@@ -2,6 +2,7 @@
 
 use checker::Level;
 use checker::models::ModelKind;
+use support::require;
 use support::test_env::TestEnv;
 use workloads::fault::Fault;
 
@@ -9,9 +10,7 @@ const SHORT_RUN: &str = "--time-limit 1 --rate 50 --seed 1 --bin splitbrain -- n
 
 #[test]
 fn short_help_fits_one_screen_and_starts_with_examples() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     let mut commands = env.subcommands();
     // The top level has its own help.
     commands.push(String::new());
@@ -37,9 +36,7 @@ fn short_help_fits_one_screen_and_starts_with_examples() {
 
 #[test]
 fn help_lists_essential_flags_first_and_global_flags_last() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
 
     let help = env.stdout("splitbrain test --help");
 
@@ -67,7 +64,7 @@ fn help_lists_essential_flags_first_and_global_flags_last() {
 
 #[test]
 fn default_workload_is_announced() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let stderr = |flag: &str| {
         let output = env.run_shell(&format!("splitbrain test {flag} {SHORT_RUN} lin-kv"));
         output.stderr
@@ -79,7 +76,7 @@ fn default_workload_is_announced() {
 
 #[test]
 fn counter_and_g_counter_are_interchangeable() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
 
     let run = env.run_json(&format!("test -w counter {SHORT_RUN} counter"));
 
@@ -99,9 +96,7 @@ fn counter_and_g_counter_are_interchangeable() {
 
 #[test]
 fn name_of_wrong_kind_suggests_matching_command() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
 
     for (args, exit_code, expected) in [
         ("test -w maelstrom", 2, "...splitbrain grade maelstrom"),
@@ -118,7 +113,7 @@ fn name_of_wrong_kind_suggests_matching_command() {
 
 #[test]
 fn replay_shrink_and_report_default_to_the_latest_run() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     for command in ["replay", "shrink", "report"] {
         let line = format!("splitbrain {command}");
         env.assert_prints(&line, 66, "no run found at runs/latest");
@@ -137,7 +132,7 @@ fn replay_shrink_and_report_default_to_the_latest_run() {
 
 #[test]
 fn campaign_is_not_treated_as_latest_run() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     env.write(
         "c.toml",
         "[campaign]\nname = 'c'\nseeds = 1\n\
@@ -152,9 +147,7 @@ fn campaign_is_not_treated_as_latest_run() {
 
 #[test]
 fn every_model_level_and_fault_is_listed_and_explained() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     let listed = env.stdout("COLUMNS=120 splitbrain list models; splitbrain list faults");
     let assert_documented = |name: &str, kind: &str| {
         assert!(listed.contains(name), "{name}: {listed}");
@@ -183,9 +176,7 @@ fn every_model_level_and_fault_is_listed_and_explained() {
 
 #[test]
 fn unknown_name_suggests_only_closest_matches() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     env.assert_prints(
         "splitbrain explain linearisable",
         2,

@@ -1,14 +1,13 @@
 //! Submissions that once had the wrong grade.
 
+use support::require;
 use support::test_env::TestEnv;
 
 use super::{list, scores, set_up, text};
 
 #[test]
 fn replica_that_ignores_a_lost_copy_loses_points() {
-    let Some(env) = TestEnv::with_tools(&["go"]) else {
-        return;
-    };
+    let env = require!(TestEnv::with_tools(&["go"]));
     let grade =
         env.run_json("grade quorum-kv --item lost-copy --dir $FIXTURES/courses/quorum-ignores-ack");
     assert_eq!(grade["verdict"], "invalid", "{grade:#}");
@@ -20,7 +19,7 @@ fn replica_that_ignores_a_lost_copy_loses_points() {
 
 #[test]
 fn submission_cannot_replace_the_checking_script() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let class = env.run_json("grade teacher-files/suite.toml --all teacher-files/class");
     assert_eq!(
         scores(&class),
@@ -30,7 +29,7 @@ fn submission_cannot_replace_the_checking_script() {
 
 #[test]
 fn message_storm_fails_only_its_item() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let class = env.run_json("grade gossip-glomers --all storm-class --item 1 --item 3b");
     assert_eq!(scores(&class), [("floods.py", 5)]);
     let item = &class["submissions"][0]["grade"]["items"][1];
@@ -40,7 +39,7 @@ fn message_storm_fails_only_its_item() {
 
 #[test]
 fn endless_loop_fails_transcripts_by_name() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let node = env.stdout("cat vector_error20.py");
     let resolve = "if t == \"kv_resolve\":";
     env.write(
@@ -59,7 +58,7 @@ fn endless_loop_fails_transcripts_by_name() {
 
 #[test]
 fn unusable_layout_is_not_graded_and_described() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let grade = env.run_json("grade quorum-kv --dir quorum-flat");
     assert_eq!(grade["verdict"], "unknown");
     for item in list(&grade["items"]) {
@@ -73,13 +72,13 @@ fn unusable_layout_is_not_graded_and_described() {
 
 #[test]
 fn missing_key_error_is_an_answer() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_succeeds("splitbrain grade vector-kv --bin vector_error20.py --item cluster");
 }
 
 #[test]
 fn wrong_answer_is_not_a_timeout() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let grade = env.run_json("grade anti-entropy --bin digest_of_sum.py --item collisions");
     assert_eq!(grade["items"][0]["kind"], "wrong digest");
     assert!(
@@ -90,7 +89,7 @@ fn wrong_answer_is_not_a_timeout() {
 
 #[test]
 fn node_that_stops_retrying_fails_long_outage() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     for suite in ["counter", "g-counter"] {
         let grade = env.run_json(&format!(
             "grade {suite} --bin counter_gives_up.py --item long-outage"
@@ -101,7 +100,7 @@ fn node_that_stops_retrying_fails_long_outage() {
 
 #[test]
 fn default_generator_finds_rounding_and_a_small_capacity() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     for (flaw, verdict) in [
         ("none", "valid"),
         ("rounds", "invalid"),

@@ -1,10 +1,12 @@
 //! The work that grading avoids, without a change of the result.
 
+use support::{Skip, require};
+
 use super::{list, set_up, text};
 
 #[test]
 fn items_with_the_same_events_share_a_recording() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let items = "--item 5b --item 5c --item 5b-loose --item 5b-tight";
     let grade = env.run_json(&format!("grade stages.toml --bin stages {items} --out out"));
     let verdicts: Vec<_> = list(&grade["items"])
@@ -30,7 +32,7 @@ fn items_with_the_same_events_share_a_recording() {
 
 #[test]
 fn lenient_item_stops_at_a_definite_violation() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     // Every node counts its IDs from zero.
     let grade = env.run_json("grade gossip-glomers --item 2 --bin chatty/class/ada.py");
     let run = &grade["items"][0]["runs"][0];
@@ -40,7 +42,7 @@ fn lenient_item_stops_at_a_definite_violation() {
 
 #[test]
 fn report_of_a_passing_run_is_rendered_on_demand() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_succeeds(
         "splitbrain grade arguments/suite.toml --dir arguments/class/ada --out out",
     );
@@ -54,11 +56,12 @@ fn report_of_a_passing_run_is_rendered_on_demand() {
 
 #[test]
 fn node_starts_while_the_harness_holds_more_descriptors_than_it_may() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let limit: u64 = env.stdout("ulimit -Hn").trim().parse().unwrap_or(u64::MAX);
-    if support::skip::unless(limit >= 5000, "the hard limit on open files is below 5000") {
-        return;
-    }
+    require!(Skip::unless(
+        limit >= 5000,
+        "the hard limit on open files is below 5000"
+    ));
 
     env.write(
         "crowded.py",
@@ -74,7 +77,7 @@ fn node_starts_while_the_harness_holds_more_descriptors_than_it_may() {
 
 #[test]
 fn replicas_that_have_yet_to_converge_are_no_definite_violation() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_succeeds(
         "splitbrain grade lww-kv-service --item convergence \
          --bin splitbrain -- node lww-kv-service",

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use support::require;
+
 use super::set_up;
 
 const GRADE: &str = "splitbrain grade chatty/suite.toml --all chatty/class --out out";
@@ -27,7 +29,7 @@ fn follow_links(page: &Path) -> usize {
 
 #[test]
 fn failed_run_is_kept_first_and_the_other_is_recreated() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_exits(GRADE, 1);
     assert_eq!(follow_links(&env.file_path("out/report.html")), 3);
 
@@ -48,7 +50,7 @@ fn failed_run_is_kept_first_and_the_other_is_recreated() {
 
 #[test]
 fn files_of_another_program_are_not_passed_off_as_the_original() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_exits(GRADE, 1);
     env.assert_succeeds("sed -i 's/: count/: -count/' out/submissions/ada.py/programs/ada.py");
     env.assert_prints(
@@ -64,7 +66,7 @@ fn files_of_another_program_are_not_passed_off_as_the_original() {
 
 #[test]
 fn log_shows_a_failure_that_is_too_large_to_keep() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     // The published item has 20,000 operations, which is slow without optimization. A large log
     // has the same effect.
     let (grade, run) = if support::is_nightly() {

@@ -15,13 +15,14 @@ mod shards;
 mod sockets;
 
 use serde_json::Value;
+use support::Skip;
 use support::test_env::TestEnv;
 
 /// Returns an environment with a copy of `fixtures/courses`, if runs replay exactly.
-fn set_up() -> Option<TestEnv> {
+fn set_up() -> Result<TestEnv, Skip> {
     let env = TestEnv::with_exact_replay()?;
     env.assert_succeeds("cp -r $FIXTURES/courses/. .");
-    Some(env)
+    Ok(env)
 }
 
 #[track_caller]

@@ -1,8 +1,8 @@
 //! A submission gets the same grade alone and in a class, for each kind of suite and layout.
 
 use serde_json::{Value, json};
-use support::sample;
 use support::test_env::TestEnv;
+use support::{require, sample};
 
 use super::{list, set_up, text};
 
@@ -71,25 +71,25 @@ fn assert_same_grades(env: &TestEnv, suite: &str, solution: &str) {
 
 #[test]
 fn transcript() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     assert_same_grades(&env, "vector-kv --item siblings", "vector_error20.py");
 }
 
 #[test]
 fn program_for_each_item() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     assert_same_grades(&env, "gossip-glomers --item 1", "storm-class/floods.py");
 }
 
 #[test]
 fn command_with_arguments() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     assert_same_grades(&env, "arguments/suite.toml", "arguments/class/ada/main.py");
 }
 
 #[test]
 fn commands_next_to_a_detected_program() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.write("mixed.toml", MIXED_SUITE);
     env.assert_succeeds(r"sed 's/argv\[1\]/argv[1:]/' arguments/class/ada/main.py > main.py");
     assert_same_grades(&env, "mixed.toml", "main.py");
@@ -97,7 +97,7 @@ fn commands_next_to_a_detected_program() {
 
 #[test]
 fn nested_suite() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.write(
         "outer.toml",
         "suite = { name = 'outer', title = 'Outer' }\n\
@@ -108,7 +108,7 @@ fn nested_suite() {
 
 #[test]
 fn udp_with_a_judge() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     assert_same_grades(
         &env,
         "$ROOT/examples/udp-broadcast/suite.toml --item calm",
@@ -118,7 +118,7 @@ fn udp_with_a_judge() {
 
 #[test]
 fn http_with_clients() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_succeeds("cp -r $ROOT/examples/causal-store store");
     env.assert_succeeds("sed -i 's/time_limit = 4/time_limit = 1.5/' store/store.toml");
     assert_same_grades(
@@ -130,7 +130,7 @@ fn http_with_clients() {
 
 #[test]
 fn flags_that_would_replace_a_command_are_refused() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     for flag in ["--program main.py", "-- 7"] {
         env.assert_exits(
             &format!("splitbrain grade arguments/suite.toml --all arguments/class {flag}"),

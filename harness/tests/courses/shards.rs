@@ -1,12 +1,14 @@
 //! A class that is graded in parts.
 
+use support::require;
+
 use super::{list, scores, set_up, text};
 
 const CLASS: &str = "grade teacher-files/suite.toml --all teacher-files/class --item beside";
 
 #[test]
 fn merged_shards_equal_the_whole_class() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.run_json(&format!("{CLASS} --csv whole.csv"));
     let first = env.run_json(&format!("{CLASS} --shard 1/2 --out one"));
     assert_eq!(scores(&first), [("honest", 1), ("rewrites-checker", 0)]);
@@ -29,7 +31,7 @@ fn merged_shards_equal_the_whole_class() {
 
 #[test]
 fn shards_of_different_classes_are_refused() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.run_json(&format!("{CLASS} --shard 1/3 --out one"));
     env.assert_exits(&format!("splitbrain {CLASS} --shard 2/3 --out one"), 73);
     env.assert_exits(&format!("splitbrain {CLASS} --shard 4/4"), 4);

@@ -1,5 +1,6 @@
 //! The scenario keys for assignments that use sockets. The guide's test runs the two examples.
 
+use support::require;
 use support::test_env::TestEnv;
 
 use super::{set_up, text};
@@ -14,7 +15,7 @@ fn edit(env: &TestEnv, file: &str, old: &str, new: &str) {
 
 #[test]
 fn peers_reach_each_other_over_udp() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     for name in ["addresses", "listen", "localhost"] {
         let run = env.run_json(&format!("test udp/{name}.toml --seed 1"));
         assert_eq!(run["verdict"], "valid", "{name}: {}", run["summary"]);
@@ -27,7 +28,7 @@ fn peers_reach_each_other_over_udp() {
 
 #[test]
 fn faults_apply_to_datagrams_on_localhost() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     edit(
         &env,
         "udp/localhost.toml",
@@ -41,7 +42,7 @@ fn faults_apply_to_datagrams_on_localhost() {
 
 #[test]
 fn summary_names_datagrams_that_reached_nobody() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     edit(&env, "udp/peer.py", "11001 + i", "12001 + i");
     env.assert_prints(
         "splitbrain test udp/localhost.toml --seed 1",
@@ -57,7 +58,7 @@ fn summary_names_datagrams_that_reached_nobody() {
 
 #[test]
 fn retransmission_in_a_tight_loop_is_a_message_storm() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.write(
         "udp/peer.py",
         "import socket\n\
@@ -75,7 +76,7 @@ fn retransmission_in_a_tight_loop_is_a_message_storm() {
 
 #[test]
 fn token_that_no_response_can_start_suggests_last() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_prints("splitbrain explain session/token.toml", 78, "\"last\"");
 
     env.assert_succeeds("sed -i s/seen/last/ session/token.toml");
@@ -84,7 +85,7 @@ fn token_that_no_response_can_start_suggests_last() {
 
 #[test]
 fn udp_in_real_time_is_not_the_fault_of_the_program() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.write(
         "real/main.py",
         "import os, socket\n\
@@ -108,7 +109,7 @@ fn udp_in_real_time_is_not_the_fault_of_the_program() {
 
 #[test]
 fn sigterm_comes_before_the_checks() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let test = "splitbrain test udp/sigterm.toml --seed 1";
     env.assert_exits(test, 1);
     edit(
@@ -130,7 +131,7 @@ fn sigterm_comes_before_the_checks() {
 
 #[test]
 fn program_behind_a_wrapper_has_time_to_save_its_results() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.write("wrapper/run.sh", "python3 main.py\nexit $?\n");
     env.write(
         "wrapper/main.py",
@@ -164,7 +165,7 @@ fn program_behind_a_wrapper_has_time_to_save_its_results() {
 
 #[test]
 fn definite_server_error_is_retried_but_counts_as_unavailable() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_succeeds("cp -r $ROOT/examples/causal-store store");
     let server = "store/class/correct/server.py";
     edit(&env, server, "GOSSIP_S = 0.2", "GOSSIP_S = 2");
@@ -177,7 +178,7 @@ fn definite_server_error_is_retried_but_counts_as_unavailable() {
 
 #[test]
 fn list_of_statuses_is_refused() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_succeeds("cp -r $ROOT/examples/causal-store store");
     edit(&env, "store/workload.toml", "200", "[200, 201]");
     env.assert_prints("splitbrain test store/store.toml", 78, "cannot be a list");
@@ -185,7 +186,7 @@ fn list_of_statuses_is_refused() {
 
 #[test]
 fn migration_runs_between_the_starts_of_two_servers() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let test = "splitbrain test order/scenario.toml --seed 1";
     env.assert_succeeds(test);
     edit(&env, "order/scenario.toml", "after = [\"migrate\"]", "");
@@ -194,7 +195,7 @@ fn migration_runs_between_the_starts_of_two_servers() {
 
 #[test]
 fn listed_nodes_start_one_by_one() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_succeeds("cp -r $ROOT/examples/causal-store store");
     edit(
         &env,
@@ -212,7 +213,7 @@ fn listed_nodes_start_one_by_one() {
 
 #[test]
 fn failed_migration_keeps_the_server_from_starting() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     edit(
         &env,
         "order/scenario.toml",
@@ -227,7 +228,7 @@ fn failed_migration_keeps_the_server_from_starting() {
 
 #[test]
 fn impossible_orders_and_addresses_are_refused() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let file = "order/scenario.toml";
     edit(&env, file, "after = [\"migrate\"]", "after = ['db']");
     for (old, new, message) in [
@@ -256,7 +257,7 @@ fn impossible_orders_and_addresses_are_refused() {
 
 #[test]
 fn header_names_in_rules_ignore_case() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_succeeds("cp -r $ROOT/examples/causal-store store");
     edit(
         &env,
@@ -278,7 +279,7 @@ fn header_names_in_rules_ignore_case() {
 
 #[test]
 fn guide_with_both_examples_is_true() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_succeeds(
         "mkdir examples && cp -r $ROOT/examples/udp-broadcast $ROOT/examples/causal-store examples",
     );

@@ -1,14 +1,13 @@
 //! Runs the commands in the README, the tutorials and the guides, and compares their output.
 
 use support::test_env::TestEnv;
+use support::{host, require};
 
 use crate::workloads::collect_failures;
 
 #[test]
 fn readme_and_guides_hold_true() {
-    let Some(env) = TestEnv::with_tools(&["redis-server"]) else {
-        return;
-    };
+    let env = require!(TestEnv::with_tools(&["redis-server"]));
     env.assert_succeeds("cp -r $ROOT/examples .");
 
     for page in [
@@ -22,13 +21,9 @@ fn readme_and_guides_hold_true() {
 
 #[test]
 fn recorders_hold_true() {
-    let Some(env) = TestEnv::with_tools(&["go", "pytest-3"]) else {
-        return;
-    };
+    let env = require!(TestEnv::with_tools(&["go", "pytest-3"]));
     env.check_doc_page("how-to/record-a-history.md");
-    if !support::host::require_exact_replay() {
-        return;
-    }
+    require!(host::exact_replay());
 
     env.assert_succeeds("sed -i 's/import Queue/import LifoQueue as Queue/' test_queue.py");
     env.assert_prints("python3 -m pytest -q test_queue.py", 1, "FAIL: ");
@@ -43,9 +38,7 @@ fn recorders_hold_true() {
 /// Runs the installation step of the action, with stubs for `gh` and `cargo`.
 #[test]
 fn action_installs_the_commit_that_it_is_pinned_to() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     let stubs = r#"
         command() { false; }
         cargo() { echo built > runner/bin/splitbrain; }
@@ -74,16 +67,14 @@ fn action_installs_the_commit_that_it_is_pinned_to() {
 
 #[test]
 fn counter_tutorial_holds_true() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     env.check_doc_page("tutorials/counter.md");
 }
 
 /// The tutorial ends with a complete Raft implementation, which must pass with `$SEEDS` seeds.
 #[test]
 fn raft_tutorial_holds_true() {
-    let Some(env) = TestEnv::with_exact_replay() else {
-        return;
-    };
+    let env = require!(TestEnv::with_exact_replay());
     env.check_doc_page("tutorials/raft.md");
 
     let args = "-w raft --time-limit 8 --nemesis-interval 1 --timeout 1000 \
@@ -93,7 +84,7 @@ fn raft_tutorial_holds_true() {
 
 #[test]
 fn teacher_docs_hold_true() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     for page in [
         "concepts/availability.md",
         "tutorials/exercise.md",
@@ -107,21 +98,19 @@ fn teacher_docs_hold_true() {
 #[test]
 fn campaign_and_results_docs_hold_true() {
     for page in ["how-to/run-campaigns.md", "how-to/browse-results.md"] {
-        let Some(env) = TestEnv::new() else { return };
+        let env = require!(TestEnv::new());
         env.check_doc_page(page);
     }
 }
 
 #[test]
 fn maelstrom_guide_holds_true() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     env.check_doc_page("how-to/maelstrom.md");
 }
 
 #[test]
 fn server_guide_holds_true() {
-    let Some(env) = TestEnv::with_tools(&["redis-server"]) else {
-        return;
-    };
+    let env = require!(TestEnv::with_tools(&["redis-server"]));
     env.check_doc_page("how-to/test-a-server.md");
 }

@@ -1,12 +1,14 @@
 //! Runs that once had the wrong verdict, because nothing objected.
 
+use support::require;
+
 use super::{set_up, verdict_of};
 
 const BROADCAST: &str = "--bin splitbrain -- node broadcast";
 
 #[test]
 fn unobserved_condition_does_not_pass() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     for (file, check, expected) in [
         ("hung-server", "the page has no server error", "unknown"),
         ("linked-log", "no error is logged", "invalid"),
@@ -23,7 +25,7 @@ fn unobserved_condition_does_not_pass() {
 
 #[test]
 fn response_after_the_deadline_does_not_pass() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.write(
         "checks/hung.py",
         "import socket, time
@@ -46,21 +48,21 @@ time.sleep(99)",
 
 #[test]
 fn disk_error_does_not_excuse_a_later_crash() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let run = env.run_json("test disk/early-error.toml --seed 1 --bin disk/late_crash.py");
     assert_eq!(verdict_of(&run, "crash"), "invalid");
 }
 
 #[test]
 fn scheduled_skew_excuses_what_random_skew_does() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let run = env.run_json("test scheduled/skew.toml --seed 4 --bin scheduled/lww.py");
     assert_eq!(run["verdict"], "valid", "{run:#}");
 }
 
 #[test]
 fn fault_on_an_unused_link_tests_nothing() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     for kind in [
         "'cut'",
         r"'delay'\nlatency_ms = 9",
@@ -76,7 +78,7 @@ fn fault_on_an_unused_link_tests_nothing() {
 
 #[test]
 fn values_are_not_rounded() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_succeeds(&format!(
         "splitbrain test scheduled/rare-loss.toml --seed 1 --time-limit 1 {BROADCAST}"
     ));
@@ -98,7 +100,7 @@ fn values_are_not_rounded() {
 
 #[test]
 fn shortened_fault_is_reported() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_prints(
         "splitbrain test long-outage/app.toml --seed 1 --nemesis kill --option nemesis_duration=60",
         1,
@@ -115,7 +117,7 @@ fn shortened_fault_is_reported() {
 
 #[test]
 fn files_of_two_students_are_not_merged() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let class = env.run_json("grade echo --all roster/class --seed 1 --jobs 1");
 
     let submissions = class["submissions"].as_array().expect("submissions");

@@ -1,11 +1,13 @@
 //! Tests which crashes `on_exit = "restart"` excuses.
 
+use support::require;
+
 use super::{set_up, verdict_of};
 use crate::scenarios::composition::run;
 
 #[test]
 fn worker_that_dies_at_every_start_fails() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_prints(
         "splitbrain test crash-loop/app.toml --seed 1",
         1,
@@ -16,7 +18,7 @@ fn worker_that_dies_at_every_start_fails() {
 
 #[test]
 fn only_crashes_that_end_are_excused() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let kill = "[[fault]]\nkind = 'kill'\nnode = 'worker'\nat_s = 20\nfor_s = 1";
 
     // `$start` is the number of the start, from 1.
@@ -60,7 +62,7 @@ fn only_crashes_that_end_are_excused() {
 
 #[test]
 fn report_quotes_a_crash_that_no_fault_explains() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     // One start takes a second. The crashes after the 25th follow the fault.
     let scenario = "
         [[process]]

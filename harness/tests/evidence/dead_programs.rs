@@ -1,6 +1,6 @@
 //! Replaces a program by one that hangs, exits or stays silent. No check or rule may then pass.
 
-use support::sample;
+use support::{require, sample};
 
 use super::{RULES, rules_table, set_up, verdict_of};
 use crate::scenarios::composition::run;
@@ -77,7 +77,7 @@ fn passed(result: &serde_json::Value, checks: &[&'static str]) -> Vec<&'static s
 
 #[test]
 fn live_programs_pass() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let checks = [&SERVER_CHECKS[..], &TASK_CHECKS].concat();
 
     let result = run(&env, &scenario("correct", CORRECT_TASK, &checks), "");
@@ -91,7 +91,7 @@ fn live_programs_pass() {
 
 #[test]
 fn dead_server_passes_nothing() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     for mode in ["hangs", "exits", "silent"] {
         let result = run(&env, &scenario(mode, CORRECT_TASK, &SERVER_CHECKS), "");
         assert_eq!(passed(&result, &SERVER_CHECKS), [""; 0], "{mode}");
@@ -100,7 +100,7 @@ fn dead_server_passes_nothing() {
 
 #[test]
 fn dead_task_passes_nothing() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     for task in ["true", "exit 1", ": > log; exit 1", ": > log; sleep 9999"] {
         let result = run(&env, &scenario("correct", task, &TASK_CHECKS), "");
         assert_eq!(passed(&result, &TASK_CHECKS), [""; 0], "{task}");
@@ -109,7 +109,7 @@ fn dead_task_passes_nothing() {
 
 #[test]
 fn task_without_an_exit_code_passes_no_exit_check() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let checks = [
         "process = 'client'; exit = 0",
         "process = 'client'; exit = 1; not = true",
@@ -136,7 +136,7 @@ for message in map(json.loads, sys.stdin):
 
 #[test]
 fn dead_node_passes_no_check_of_any_workload() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.write("dead.py", DEAD_NODE);
     let mut cases = Vec::new();
     for workload in workloads::workload_names() {

@@ -1,7 +1,7 @@
 //! Changes generated scenarios in ways that must not affect their verdicts.
 
-use support::sample;
 use support::test_env::TestEnv;
+use support::{require, sample};
 use workloads::random::{RandomStream, Seed};
 
 use super::{RULES, rules_table, set_up, verdict_of};
@@ -148,7 +148,7 @@ impl Generated {
 
 /// Calls `test` with a sample of the scenarios, and the verdicts of each.
 fn for_each_scenario(test: impl Fn(&TestEnv, Generated, Verdicts)) {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     for seed in sample::select(0..24, 8) {
         let scenario = Generated::new(seed);
         let verdicts = scenario.run(&env);
@@ -218,7 +218,7 @@ fn check_and_its_negation_never_agree() {
 
 #[test]
 fn padding_changes_nothing_or_makes_a_result_unknown() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let paddings = [
         ("field:5000", true),
         ("field:200000", true),

@@ -11,13 +11,14 @@ mod dead_programs;
 mod metamorphic;
 
 use serde_json::Value;
+use support::Skip;
 use support::test_env::TestEnv;
 
 /// Returns an environment with a copy of `fixtures/unobserved`, if virtual time is available.
-fn set_up() -> Option<TestEnv> {
+fn set_up() -> Result<TestEnv, Skip> {
     let env = TestEnv::new()?;
     env.assert_succeeds("cp -r $FIXTURES/unobserved/. .");
-    Some(env)
+    Ok(env)
 }
 
 /// Returns the verdict of the check `name`, and asserts that a pass names its evidence.

@@ -1,5 +1,7 @@
 //! Tests the verdicts under disk faults. `matrix` combines them with each transport.
 
+use support::require;
+
 use crate::scenarios::composition::set_up;
 use crate::scenarios::coverage::{assert_unknown, run_set_server};
 
@@ -27,7 +29,7 @@ const FAULT: &str = "[[fault]]\nat_s = 0.7\nfor_s = 0.5\n";
 
 #[test]
 fn server_may_stop_but_not_ignore_the_damage() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let failed_sync_then_power_loss = "
         kind = 'disk-error'
         mode = 'sync'
@@ -63,7 +65,7 @@ fn server_may_stop_but_not_ignore_the_damage() {
 
 #[test]
 fn fault_that_touches_no_file_tests_nothing() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let fault = format!("{FAULT}kind = 'corrupt'\nfile = '.wal'");
 
     let verdict = run_set_server(&env, &server("pass"), &fault);
@@ -73,7 +75,7 @@ fn fault_that_touches_no_file_tests_nothing() {
 
 #[test]
 fn corruption_does_not_follow_a_link_out_of_the_node() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.write("precious", "text");
     let target = env.stdout("realpath precious");
     let code = format!(

@@ -8,7 +8,7 @@
 
 use serde_json::{Value, json};
 use support::test_env::TestEnv;
-use support::{Output, binary, sample};
+use support::{Output, binary, require, sample};
 
 const DEFAULT_FAULT_COUNT: usize = 6;
 /// Neighboring operations mostly leave the same state behind, so only one in this many is killed.
@@ -148,9 +148,7 @@ fn select_faults(operation_count: usize) -> Vec<(&'static str, usize)> {
 /// Injects faults into a command whose undisturbed results have these `verdicts`.
 #[expect(clippy::print_stderr, reason = "the test runner captures the output")]
 fn assert_survives_faults(args: &str, verdicts: &[&str]) {
-    let Some(env) = TestEnv::with_tools(&["cc"]) else {
-        return;
-    };
+    let env = require!(TestEnv::with_tools(&["cc"]));
     env.assert_succeeds("$FIXTURES/injection/setup");
     let expected = Trial::run_without_fault(&env, args);
     let rows = expected.rows.iter().flatten();

@@ -3,13 +3,14 @@
 
 use serde_json::Value;
 use support::test_env::TestEnv;
+use support::{Skip, require};
 
 pub(super) const SET: &str = "test -w set.toml --seed 1";
 
-pub(super) fn set_up() -> Option<TestEnv> {
+pub(super) fn set_up() -> Result<TestEnv, Skip> {
     let env = TestEnv::new()?;
     env.assert_succeeds("cp -r $FIXTURES/machine/. .");
-    Some(env)
+    Ok(env)
 }
 
 #[track_caller]
@@ -21,7 +22,7 @@ pub(super) fn assert_verdict(run: &Value, verdict: &str, in_summary: &str) {
 
 #[test]
 fn disk_errors_expose_careless_stores() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
 
     for (command, effect) in [
         ("test short-write.toml --seed 1", "(ENOSPC) for log"),
@@ -38,7 +39,7 @@ fn disk_errors_expose_careless_stores() {
 
 #[test]
 fn failed_sync_loses_its_data_without_a_power_loss() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_succeeds("head -n 13 failed-sync.toml > s.toml");
 
     assert_verdict(
@@ -55,7 +56,7 @@ fn failed_sync_loses_its_data_without_a_power_loss() {
 
 #[test]
 fn full_disk_spares_reserved_space_but_not_holes() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let run = |setup| {
         env.run_json(&format!(
             "test short-write.toml --seed 1 --bin preallocates.py -- {setup}"
@@ -68,7 +69,7 @@ fn full_disk_spares_reserved_space_but_not_holes() {
 
 #[test]
 fn fault_that_hits_only_a_text_log_tests_nothing() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
 
     let run = env.run_json(&format!("{SET} --nemesis disk-error --bin only_logs.py"));
 
@@ -77,7 +78,7 @@ fn fault_that_hits_only_a_text_log_tests_nothing() {
 
 #[test]
 fn power_loss_spares_correct_stores() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
 
     for program in [
         "two_descriptors.py",
@@ -92,7 +93,7 @@ fn power_loss_spares_correct_stores() {
 
 #[test]
 fn power_loss_exposes_wrong_stores_and_names_the_lost_change() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
 
     for (program, change) in [
         ("two_descriptors.py -- skip", "in db"),
@@ -110,7 +111,7 @@ fn power_loss_exposes_wrong_stores_and_names_the_lost_change() {
 
 #[test]
 fn strict_file_system_finds_more_and_says_so() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
 
     let run = env.run_json(&format!(
         "{SET} --nemesis power --option file_system=strict --bin renames_without_sync.py"
@@ -122,7 +123,7 @@ fn strict_file_system_finds_more_and_says_so() {
 
 #[test]
 fn asynchronous_io_replays_and_can_be_lost() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_succeeds(
         "cc -o synced aio_log.c && sed 's/ | O_DSYNC, /, /' aio_log.c | cc -o unsynced -xc -",
     );
@@ -139,7 +140,7 @@ fn asynchronous_io_replays_and_can_be_lost() {
 
 #[test]
 fn machine_without_power_is_silent_but_a_killed_process_is_not() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_succeeds(r#"sed 's/"power"/"kill"/' silent-power.toml > kill.toml"#);
 
     env.assert_exits("splitbrain test silent-power.toml --seed 1", 0);
@@ -148,9 +149,7 @@ fn machine_without_power_is_silent_but_a_killed_process_is_not() {
 
 #[test]
 fn tmp_survives_a_kill_but_not_a_power_loss() {
-    let Some(env) = set_up().map(TestEnv::with_container) else {
-        return;
-    };
+    let env = require!(set_up().map(TestEnv::with_container));
     let host = sandbox::Layers::probe();
 
     for (is_confined, prefix) in [
@@ -169,7 +168,7 @@ fn tmp_survives_a_kill_but_not_a_power_loss() {
 
 #[test]
 fn log_and_markdown_show_the_file_operations() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_exits(
         &format!("splitbrain {SET} --time-limit 1 --crash-points --bin no_directory_sync.py"),
         1,
@@ -198,7 +197,7 @@ fn log_and_markdown_show_the_file_operations() {
 
 #[test]
 fn pdb_stops_in_a_thread_of_a_restarted_node() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_exits(
         &format!("splitbrain {SET} --nemesis kill --bin recovers_in_thread.py"),
         1,
@@ -213,7 +212,7 @@ fn pdb_stops_in_a_thread_of_a_restarted_node() {
 
 #[test]
 fn eviction_reveals_what_a_failed_sync_has_lost() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
 
     let run = env.run_json("test failed-sync.toml --seed 1 --bin reads_back.py");
 

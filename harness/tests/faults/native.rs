@@ -1,16 +1,14 @@
 //! Runs the same stores on a real file system and on the simulated one.
 
-use support::{repo_root, skip};
+use support::{host, repo_root, require};
 
 use super::machine::{SET, set_up};
 
 #[test]
 #[ignore = "needs root and loop devices: run `make nightly JOB=ext4`"]
 fn stores_lose_data_exactly_if_they_do_natively() {
-    if std::env::var_os("NATIVE_EXT4").is_none() {
-        return skip::report("NATIVE_EXT4 is not set");
-    }
-    let Some(env) = set_up() else { return };
+    require!(host::root());
+    let env = require!(set_up());
     let store = repo_root().join("workloads/scenarios/servers/embedded_store.py");
     std::fs::copy(store, env.file_path("store.py")).expect("copied");
 

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use support::proc::{self, find_pids_by_arg, poll_until, process_state};
 use support::program::{Program, python_node, python_script};
 use support::run::{RunBuilder, RunOutput};
+use support::{host, require};
 use workloads::Event;
 use workloads::event::{FaultEvent, MessageEvent, MessageEventKind, NodeEventKind};
 use workloads::fault::{Fault, FaultEffect};
@@ -85,9 +86,7 @@ def on(m):
 
 #[test]
 fn partition_drops_only_crossing_messages() {
-    let Some(node) = python_node(FAN_OUT_NODE) else {
-        return;
-    };
+    let node = require!(python_node(FAN_OUT_NODE));
 
     let outcome = run_with_faults("echo", &node, "partition").output();
 
@@ -154,9 +153,7 @@ with open('lives', 'a') as lives:
     lives.write(f'{os.getpid()}\\n')
 def on(m):
     echo(m)";
-    let Some(node) = python_node(functions) else {
-        return;
-    };
+    let node = require!(python_node(functions));
 
     let outcome = run_with_faults("echo", &node, "kill").output();
 
@@ -190,12 +187,8 @@ def on(m):
 
 #[test]
 fn paused_node_is_stopped_and_resumed() {
-    let Some(mut node) = python_node("def on(m): echo(m)") else {
-        return;
-    };
-    if !proc::require_procfs() {
-        return;
-    }
+    let mut node = require!(python_node("def on(m): echo(m)"));
+    require!(host::procfs());
     let marker = format!("--mark={}", node.dir().file_name().unwrap().display());
     node.args.push(marker.clone());
 
@@ -306,9 +299,7 @@ for line in sys.stdin:
 
 #[test]
 fn any_executable_can_be_tested_under_partition_loss_and_kill() {
-    let Some(node) = python_script("node.py", BROADCAST_NODE) else {
-        return;
-    };
+    let node = require!(python_script("node.py", BROADCAST_NODE));
 
     let outcome = run_with_faults("broadcast", &node, "partition,loss,kill").output();
 

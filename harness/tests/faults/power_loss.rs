@@ -2,6 +2,7 @@
 
 use results::RunDir;
 use serde_json::Value;
+use support::require;
 use support::test_env::{NODES_DIR, TestEnv};
 
 /// Tests `durable_ids.py` with `flags`. `omitted` names the syncs that it leaves out.
@@ -19,7 +20,7 @@ fn last_check(run: &Value) -> &Value {
 
 #[test]
 fn power_exposes_missing_syncs_that_kill_cannot() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
 
     for (flags, omitted, expected) in [
         ("--nemesis power,kill,pause --verify", "", "valid"),
@@ -42,7 +43,7 @@ fn power_exposes_missing_syncs_that_kill_cannot() {
 
 #[test]
 fn sweep_passes_only_if_there_are_syncs() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
 
     for (omitted, verdict, points) in [("", "valid", 5), ("file directory", "unknown", 0)] {
         let run = test_ids(&env, "--crash-points=5", omitted);
@@ -54,7 +55,7 @@ fn sweep_passes_only_if_there_are_syncs() {
 
 #[test]
 fn failing_crash_point_replays_and_names_the_lost_change() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
 
     let run = test_ids(&env, "--crash-points --out failed", "directory");
 
@@ -78,7 +79,7 @@ fn failing_crash_point_replays_and_names_the_lost_change() {
 
 #[test]
 fn sync_bugs_of_the_zoo_need_power_loss() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
 
     for (flags, bug, expected) in [
         ("--nemesis kill", "--bug acks-before-fsync", "valid"),

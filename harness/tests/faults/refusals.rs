@@ -1,6 +1,7 @@
 //! Tests that a program does not fail because the simulated machine differs from a real one.
 
 use serde_json::Value;
+use support::require;
 use support::test_env::TestEnv;
 
 use super::machine::{SET, assert_verdict, set_up};
@@ -13,7 +14,7 @@ fn run_task(env: &TestEnv, code: &str, flags: &str) -> Value {
 
 #[test]
 fn failure_after_a_refusal_is_unknown() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let probe = "import ctypes\nring = ctypes.CDLL(None).syscall(425, 8, bytes(120))\n";
 
     let needs_ring = run_task(&env, &format!("{probe}assert ring >= 0"), "");
@@ -25,7 +26,7 @@ fn failure_after_a_refusal_is_unknown() {
 
 #[test]
 fn refusal_does_not_excuse_a_wrong_result() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.write(
         "forgets.py",
         "import ctypes, serve
@@ -44,7 +45,7 @@ serve.serve(lambda element: None, list)",
 
 #[test]
 fn disk_limit_decides_on_a_large_sparse_file() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let run = |flags| {
         env.run_json(&format!(
             "{SET} --time-limit 1 {flags} --bin sparse_file.py"
@@ -58,7 +59,7 @@ fn disk_limit_decides_on_a_large_sparse_file() {
 
 #[test]
 fn unclassified_request_is_not_exact() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let code = "import ctypes
 libc = ctypes.CDLL(None)
 libc.syscall(400), libc.fcntl(0, 999), libc.ioctl(0, 0x7777), libc.prctl(999)";
@@ -78,14 +79,14 @@ libc.syscall(400), libc.fcntl(0, 999), libc.ioctl(0, 0x7777), libc.prctl(999)";
 
 #[test]
 fn process_can_own_a_socket() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
 
     env.assert_succeeds("splitbrain test setown/app.toml --seed 1");
 }
 
 #[test]
 fn children_find_commands_in_the_path_of_the_scenario() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.write(
         "s.toml",
         "scenario = { name = 'path', path = ['/usr/sbin'] }
@@ -100,9 +101,7 @@ process = [{ name = 't', phase = 'test', command = ['sh', '-c', 'exec chroot --v
 
 #[test]
 fn new_certificate_needs_the_date_of_today() {
-    let Some(env) = TestEnv::with_tools(&["openssl"]) else {
-        return;
-    };
+    let env = require!(TestEnv::with_tools(&["openssl"]));
     env.assert_succeeds(
         "cp $FIXTURES/machine/fresh-cert/* . && \
          openssl req -x509 -newkey ed25519 -nodes -keyout key.pem -out cert.pem -subj /CN=api",
@@ -118,7 +117,7 @@ fn new_certificate_needs_the_date_of_today() {
 
 #[test]
 fn clocks_and_files_follow_the_date_also_in_a_replay() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let code = "import os, time
 open('file', 'w').close()
 modified = os.path.getmtime('file')

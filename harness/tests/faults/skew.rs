@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
-use support::host;
 use support::program::{Program, python_node};
 use support::run::{RunBuilder, RunOutput};
+use support::{Skip, host, require};
 use workloads::Event;
 use workloads::event::MessageEventKind;
 
@@ -75,12 +75,9 @@ fn echo_run(program: &Program) -> RunBuilder<'_> {
     RunBuilder::new("echo", program).flag("--node-count", "3")
 }
 
-/// Performs a long run with `--verify` under the given faults. Returns `None` if runs are not
-/// deterministic on this machine.
-fn run_with_skew(program: &Program, nemesis: &str) -> Option<RunOutput> {
-    if !host::require_exact_replay() {
-        return None;
-    }
+/// Performs a long run with `--verify` under the given faults.
+fn run_with_skew(program: &Program, nemesis: &str) -> Result<RunOutput, Skip> {
+    host::exact_replay()?;
 
     let outcome = echo_run(program)
         .flag("--nemesis", nemesis)
@@ -92,7 +89,7 @@ fn run_with_skew(program: &Program, nemesis: &str) -> Option<RunOutput> {
     outcome.assert_valid();
     assert_eq!(outcome.document["level"], "exact", "{outcome}");
     assert_eq!(outcome.check("replay")["verdict"], "valid", "{outcome}");
-    Some(outcome)
+    Ok(outcome)
 }
 
 fn clock_readings(journal: &[Event]) -> Vec<ClockReading> {
@@ -198,13 +195,9 @@ fn count_affected_processes(fault: &SkewFault, readings: &[ClockReading]) -> usi
 
 #[test]
 fn clocks_jump_or_drift_and_then_recover() {
-    let Some(node) = python_node(CLOCK_REPORTING_NODE) else {
-        return;
-    };
+    let node = require!(python_node(CLOCK_REPORTING_NODE));
 
-    let Some(outcome) = run_with_skew(&node, "skew") else {
-        return;
-    };
+    let outcome = require!(run_with_skew(&node, "skew"));
     let journal = read_events(&outcome.dir);
     let readings = clock_readings(&journal);
     let faults = skew_faults(&outcome, &journal);
@@ -234,13 +227,9 @@ fn clocks_jump_or_drift_and_then_recover() {
 
 #[test]
 fn skew_persists_across_node_restart() {
-    let Some(node) = python_node(CLOCK_REPORTING_NODE) else {
-        return;
-    };
+    let node = require!(python_node(CLOCK_REPORTING_NODE));
 
-    let Some(outcome) = run_with_skew(&node, "skew,kill") else {
-        return;
-    };
+    let outcome = require!(run_with_skew(&node, "skew,kill"));
     let journal = read_events(&outcome.dir);
     let readings = clock_readings(&journal);
     let faults = skew_faults(&outcome, &journal);

@@ -1,17 +1,13 @@
 //! End-to-end tests of grading a class, including the Gradescope and GitHub Classroom integrations.
 
 use serde_json::{Value, json};
-use support::host;
 use support::test_env::TestEnv;
+use support::{host, require};
 
 #[test]
 fn thirty_submissions_get_expected_points() {
-    if !host::require_exact_replay() {
-        return;
-    }
-    let Some(env) = TestEnv::with_tools(&["node", "go", "cc", "pip3"]) else {
-        return;
-    };
+    require!(host::exact_replay());
+    let env = require!(TestEnv::with_tools(&["node", "go", "cc", "pip3"]));
     let expected_points = env.stdout("$FIXTURES/class/hand-in");
     assert_eq!(expected_points.lines().count(), 30);
     env.assert_succeeds("$ROOT/packaging/package.py $(command -v splitbrain) dist wheel");
@@ -37,7 +33,7 @@ fn thirty_submissions_get_expected_points() {
 
 #[test]
 fn killed_grader_leaves_partial_results() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let suite = "
         [suite]
         name = 's'
@@ -68,9 +64,7 @@ fn killed_grader_leaves_partial_results() {
 
 #[test]
 fn github_action_blocks_workflow_command_injection() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     env.write(
         "evil",
         "#!/bin/sh\nprintf '::notice::mine\\n##[error]mine\\n' | tee /dev/stderr; exit 1",
@@ -111,7 +105,7 @@ with zipfile.ZipFile('class.zip', 'w') as archive:
 
 #[test]
 fn every_submitted_file_is_accounted_for() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     env.write("export.py", WRITE_EXPORT);
     env.assert_succeeds(
         "python3 export.py .hidden runs/a twice twice \

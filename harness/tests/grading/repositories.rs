@@ -1,6 +1,7 @@
 //! Tests grading of repositories that have a program for each challenge, or a build of their own.
 
 use serde_json::Value;
+use support::require;
 use support::test_env::TestEnv;
 
 use super::submissions::ECHO;
@@ -48,7 +49,7 @@ fn grade_class(env: &TestEnv, flags: &str) -> Vec<String> {
 
 #[test]
 fn solution_of_a_similar_workload_is_not_an_attempt() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let set = BROADCAST
         .replace("messages", "value")
         .replace(r#"b["message"]"#, r#"b.get("element")"#)
@@ -61,9 +62,7 @@ fn solution_of_a_similar_workload_is_not_an_attempt() {
 
 #[test]
 fn each_challenge_runs_its_own_program() {
-    let Some(env) = TestEnv::with_exact_replay() else {
-        return;
-    };
+    let env = require!(TestEnv::with_exact_replay());
     let files = [
         ("1-echo/main.py", ECHO),
         ("3a-broadcast/main.py", BROADCAST),
@@ -100,7 +99,7 @@ fn each_challenge_runs_its_own_program() {
 
 #[test]
 fn probes_decide_where_names_do_not() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let dispatch = "import sys
 if sys.argv[1] == 'echo':
     import a
@@ -149,7 +148,7 @@ else:
 
 #[test]
 fn project_file_overrides_the_choice() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let texts = [
         "build = 'cp a.txt a.py'\nprogram.1 = 'a.py'",
         "program.ecko = 'echo.py'",
@@ -173,9 +172,7 @@ fn project_file_overrides_the_choice() {
 
 #[test]
 fn python_project_gets_its_packages_or_is_not_graded() {
-    let Some(env) = TestEnv::with_tools(&["pip3"]) else {
-        return;
-    };
+    let env = require!(TestEnv::with_tools(&["pip3"]));
     let wheel = [
         ("answer.py", ECHO),
         (
@@ -218,9 +215,7 @@ fn python_project_gets_its_packages_or_is_not_graded() {
 
 #[test]
 fn c_project_uses_its_own_build() {
-    let Some(env) = TestEnv::with_tools(&["cc", "make", "cmake"]) else {
-        return;
-    };
+    let env = require!(TestEnv::with_tools(&["cc", "make", "cmake"]));
     let header = format!("#define SCRIPT {ECHO:?}\n");
     let echo = r#"#include <unistd.h>
 #include "../lib/script.h"

@@ -5,8 +5,8 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use serde_json::Value;
-use support::skip;
 use support::test_env::TestEnv;
+use support::{Skip, host, require};
 
 /// A correct echo node.
 pub(crate) const ECHO: &str = r#"import json, sys
@@ -37,10 +37,10 @@ fn write_suite(env: &TestEnv, name: &str, items: &str) {
 }
 
 /// Returns an environment with `s.toml`, a suite of one echo item.
-fn echo_env() -> Option<TestEnv> {
+fn echo_env() -> Result<TestEnv, Skip> {
     let env = TestEnv::new()?;
     write_suite(&env, "s", &item("a", "echo", ""));
-    Some(env)
+    Ok(env)
 }
 
 /// Runs a command that writes `p.csv`, and returns its rows as `name,points,verdict`.
@@ -55,9 +55,9 @@ const GRADE: &str = "splitbrain grade s.toml --all class --csv p.csv";
 
 #[test]
 fn exported_class_gets_full_points_without_flags() {
-    let Some(env) = TestEnv::with_tools(&["node", "go", "javac", "cc", "c++", "ruby"]) else {
-        return;
-    };
+    let env = require!(TestEnv::with_tools(&[
+        "node", "go", "javac", "cc", "c++", "ruby"
+    ]));
     write_suite(&env, "unique-ids", &item("a", "unique-ids", "rate = 50"));
     let export = "splitbrain new java unique-ids starter &&
         python3 -B $FIXTURES/class/export.py";
@@ -79,7 +79,7 @@ fn exported_class_gets_full_points_without_flags() {
 
 #[test]
 fn only_the_students_own_failures_score_zero() {
-    let Some(env) = echo_env() else { return };
+    let env = require!(echo_env());
     env.write("class/a;=1+1/main.py", ECHO);
     env.write("class/ambiguous/one.py", ECHO);
     env.write("class/ambiguous/two.py", ECHO);
@@ -136,7 +136,7 @@ fn only_the_students_own_failures_score_zero() {
 /// The first build is mostly idle, as on a busy machine, and takes longer than the limit.
 #[test]
 fn build_limit_counts_cpu_time() {
-    let Some(env) = echo_env() else { return };
+    let env = require!(echo_env());
     let slow = "import time
 for _ in range(8):
     start = time.process_time()
@@ -162,7 +162,7 @@ for _ in range(8):
 
 #[test]
 fn submissions_cannot_run_reference_nodes() {
-    let Some(env) = echo_env() else { return };
+    let env = require!(echo_env());
     let binary = support::binary();
     for (name, command) in [
         ("by-name", "splitbrain".to_owned()),
@@ -201,17 +201,16 @@ fn submissions_cannot_run_reference_nodes() {
 
 #[test]
 fn one_submission_cannot_fill_the_disk() {
-    let Some(env) = echo_env() else { return };
-    if !support::host::require_root() {
-        return;
-    }
+    let env = require!(echo_env());
+    require!(host::root());
     let on_small_disk = |command: &str| {
         format!("mkdir -p small; unshare -m sh -c 'mount -t tmpfs -o size=8m x small && {command}'")
     };
-    if !env.run_shell(&on_small_disk("true")).is_success() {
-        skip::report("it needs to mount a file system");
-        return;
-    }
+    let probe = env.run_shell(&on_small_disk("true"));
+    require!(Skip::unless(
+        probe.is_success(),
+        "it needs to mount a file system"
+    ));
 
     let files = "for n in range(12): open(str(n), 'wb').write(b'x' * 2**20)\n";
     let logs = "import sys; sys.stderr.write(('x' * 999 + '\\n') * 5000)\n";
@@ -236,7 +235,7 @@ fn one_submission_cannot_fill_the_disk() {
 
 #[test]
 fn disk_limit_stops_a_node() {
-    let Some(env) = echo_env() else { return };
+    let env = require!(echo_env());
     let hoard = "import time, os
 kept = []
 while True:
@@ -257,7 +256,7 @@ while True:
 
 #[test]
 fn students_see_nothing_of_hidden_items() {
-    let Some(env) = echo_env() else { return };
+    let env = require!(echo_env());
     let hidden = item("secret-item", "unique-ids", "visibility = 'hidden'");
     let visible_inner = item("b", "echo", "");
     write_suite(&env, "inner", &format!("{hidden}{visible_inner}"));
@@ -324,7 +323,7 @@ fn start_and_kill_grader(env: &TestEnv, full_duration_ns: u64, trial: u64) {
 /// Kills `grade --all` `$KILLS` times (default 2), and every second time also its workers.
 #[test]
 fn killed_class_resumes_with_the_same_csv() {
-    let Some(env) = echo_env() else { return };
+    let env = require!(echo_env());
     let correct_echo = "b.get(\"echo\")";
     let echoes = [correct_echo, "0", "1/0"];
     for number in 0..6 {
@@ -371,7 +370,7 @@ fn regrade(env: &TestEnv, flags: &str) -> Vec<&'static str> {
 
 #[test]
 fn rerun_grades_only_what_changed() {
-    let Some(env) = echo_env() else { return };
+    let env = require!(echo_env());
     env.write("class/ada/main.py", ECHO);
     env.write("class/bea/main.py", "import sys");
 

@@ -1,8 +1,8 @@
 //! Tests resource limits of the machine and the harness, and node shutdown at the end of a run.
 
 use serde_json::Value;
-use support::skip;
 use support::test_env::{ECHO_ARGS, NODES_DIR, TestEnv};
+use support::{Skip, require};
 
 /// Runs the shell command `setup` and then `splitbrain`. Returns the JSON output.
 fn run_with_setup(env: &TestEnv, setup: &str, args: &str) -> Value {
@@ -13,7 +13,7 @@ fn run_with_setup(env: &TestEnv, setup: &str, args: &str) -> Value {
 
 #[test]
 fn low_fd_limit_does_not_fail_program() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let node = "--bin splitbrain -- node echo";
 
     for setup in ["ulimit -Sn 256", "ulimit -n 256"] {
@@ -31,13 +31,13 @@ fn low_fd_limit_does_not_fail_program() {
 
 #[test]
 fn full_disk_gives_unknown_verdict() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let mount = "mkdir -p small && mount -t tmpfs -o size=1m none small";
     let probe = env.run_shell(&format!("unshare -rm sh -c '{mount}'"));
-    if !probe.is_success() {
-        skip::report("cannot mount a small file system");
-        return;
-    }
+    require!(Skip::unless(
+        probe.is_success(),
+        "it needs to mount a file system"
+    ));
     env.write(
         "node.sh",
         "#!/bin/sh\nhead -c 2000000 /dev/zero >data && exec splitbrain node echo",
@@ -54,7 +54,7 @@ fn full_disk_gives_unknown_verdict() {
 
 #[test]
 fn services_have_a_memory_budget() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let args = format!(
         "test -w echo --node-count 1 --time-limit 10 --seed 1 --memory-limit 200 \
          --bin {NODES_DIR}/service_keys.py"
@@ -68,7 +68,7 @@ fn services_have_a_memory_budget() {
 
 #[test]
 fn nodes_can_write_files_when_stdin_is_closed() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
 
     for time in ["virtual", "real"] {
         let program = format!("{NODES_DIR}/writes-at-the-end.py");
@@ -84,9 +84,7 @@ fn nodes_can_write_files_when_stdin_is_closed() {
 
 #[test]
 fn grace_period_is_bounded_and_does_not_affect_verdict() {
-    let Some(env) = TestEnv::with_exact_replay() else {
-        return;
-    };
+    let env = require!(TestEnv::with_exact_replay());
 
     for shutdown_code in [
         "echo junk; echo error >&2; exit 3",
@@ -118,7 +116,7 @@ fn grace_period_is_bounded_and_does_not_affect_verdict() {
 
 #[test]
 fn grading_waits_out_endless_loop_only_once() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let mut suite = "[suite]\nname = 'loops'\ntitle = 'Loops'\n".to_owned();
     for (id, node_count) in [("first", 3), ("second", 2), ("spared", 1)] {
         suite += &format!(

@@ -1,9 +1,9 @@
 //! Checks that a run always terminates, even if nodes loop forever, exchange endless messages or
 //! leave troublesome files.
 
-use support::host;
 use support::program::python_node;
 use support::run::RunBuilder;
+use support::{host, require};
 
 /// A node that responds to ten requests and then loops forever.
 const SPINNING_NODE: &str = "
@@ -13,32 +13,28 @@ def on(m):
 
 #[test]
 fn endless_loop_stops_run_and_reports_message() {
-    let Some(node) = python_node(SPINNING_NODE) else {
-        return;
-    };
+    let node = require!(python_node(SPINNING_NODE));
     let run = RunBuilder::echo(&node)
         .flag("--time-limit", "60")
         .flag("--cpu-limit", "1");
 
     let outcome = run.output();
 
-    if host::require_virtual_time() {
-        outcome.assert_invalid();
-        let parts = [
-            "Endless loop: n0 ",
-            " s (since message ",
-            "a pending request",
-        ];
-        outcome.assert_anomaly_contains("progress", "endless-loop", &parts);
-        assert_eq!(outcome.ok_count(), 10, "{outcome}");
-    }
+    // In real time, the run only has to end.
+    require!(host::virtual_time());
+    outcome.assert_invalid();
+    let parts = [
+        "Endless loop: n0 ",
+        " s (since message ",
+        "a pending request",
+    ];
+    outcome.assert_anomaly_contains("progress", "endless-loop", &parts);
+    assert_eq!(outcome.ok_count(), 10, "{outcome}");
 }
 
 #[test]
 fn wall_limit_gives_unknown_verdict() {
-    let Some(node) = python_node("def on(m): echo(m)") else {
-        return;
-    };
+    let node = require!(python_node("def on(m): echo(m)"));
     let run = RunBuilder::echo(&node)
         .flag("--time-limit", "100000")
         .flag("--wall-limit", "1");
@@ -76,9 +72,7 @@ def on(m):
 
 #[test]
 fn endless_ping_pong_is_a_warning_not_a_storm() {
-    let Some(node) = python_node(CHATTY_NODE) else {
-        return;
-    };
+    let node = require!(python_node(CHATTY_NODE));
     let run = RunBuilder::new("broadcast", &node)
         .flag("--node-count", "3")
         .flag("--rate", "10")
@@ -86,11 +80,11 @@ fn endless_ping_pong_is_a_warning_not_a_storm() {
 
     let outcome = run.output();
 
-    if host::require_virtual_time() {
-        outcome.assert_valid();
-        let warning_count = &outcome.check("protocol")["stats"]["needless-messages"];
-        assert_eq!(warning_count, 1, "{outcome}");
-    }
+    // In real time, the run only has to end.
+    require!(host::virtual_time());
+    outcome.assert_valid();
+    let warning_count = &outcome.check("protocol")["stats"]["needless-messages"];
+    assert_eq!(warning_count, 1, "{outcome}");
 }
 
 /// A node that leaves behind a FIFO, a symlink to `/dev/zero` and read-only directories.
@@ -107,9 +101,7 @@ def on(m):
 
 #[test]
 fn leftover_files_do_not_block_runs() {
-    let Some(node) = python_node(SPECIAL_FILES_NODE) else {
-        return;
-    };
+    let node = require!(python_node(SPECIAL_FILES_NODE));
 
     for _ in 0..2 {
         let outcome = RunBuilder::echo(&node).output();

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use regex::Regex;
-use support::is_nightly;
 use support::test_env::TestEnv;
+use support::{host, is_nightly, require};
 
 use super::options::option_keys;
 use super::{check_cells, set_up};
@@ -49,9 +49,7 @@ fn cells() -> Vec<Cell> {
 
 #[test]
 fn every_flag_has_an_entry() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     let flag_pattern = Regex::new(r"(?m)^ {2,6}(?:-., )?(--[a-z-]+)").expect("valid");
 
     let mut untested = BTreeSet::new();
@@ -123,10 +121,8 @@ fn observe(env: &TestEnv, cell: &Cell, flag: &str) -> Observation {
 
 #[test]
 fn flag_changes_the_result_or_is_refused() {
-    let Some(env) = set_up() else { return };
-    if !support::host::require_full_sandbox() {
-        return;
-    }
+    let env = require!(set_up());
+    require!(host::full_sandbox());
 
     let mut cells = cells();
     cells.retain(|cell| !cell.expected.starts_with("see "));

@@ -1,5 +1,6 @@
 //! Mistakes in files that once let a broken program pass.
 
+use support::require;
 use support::test_env::TestEnv;
 
 const CAMPAIGN: &str = "campaign = { name = 'c', seeds = 1 }
@@ -123,9 +124,7 @@ const MISTAKES: [Mistake; 12] = [
 
 #[test]
 fn mistake_is_refused() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
 
     for mistake in MISTAKES {
         env.write(
@@ -140,9 +139,7 @@ fn mistake_is_refused() {
 
 #[test]
 fn campaign_with_one_seed_injects_every_fault() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     env.write(
         "c.toml",
         &format!("{CAMPAIGN}nemesis = ['partition', 'loss', 'kill']"),

@@ -12,17 +12,17 @@ mod transports;
 
 use std::fmt::Debug;
 
-use support::sample;
 use support::test_env::TestEnv;
+use support::{Skip, sample};
 
 /// The scenarios in `fixtures/matrix/files` that run `store.py`, one for each transport.
 const TRANSPORTS: [&str; 3] = ["stdio", "http", "adapter"];
 
 /// Returns an environment with a copy of `fixtures/matrix/files`, if runs are deterministic.
-fn set_up() -> Option<TestEnv> {
+fn set_up() -> Result<TestEnv, Skip> {
     let env = TestEnv::with_exact_replay()?;
     env.assert_succeeds("cp -r $FIXTURES/matrix/files/. .");
-    Some(env)
+    Ok(env)
 }
 
 /// Checks all `cells` at night, and otherwise one in `stride`. Panics with all errors.

@@ -5,6 +5,7 @@ use std::error::Error;
 
 use harness::run::simulate;
 use serde_json::{Value, json};
+use support::require;
 use support::test_env::TestEnv;
 use workloads::campaign::Campaign;
 use workloads::loader::FileLoader;
@@ -133,7 +134,7 @@ fn run(env: &TestEnv, scenario: &str, bug: &str, flags: &str) -> Result<Value, S
 
 #[test]
 fn option_changes_the_run_or_is_refused() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let cells = product(&OPTIONS, &SCENARIOS);
 
     let mut baselines = BTreeMap::new();

@@ -1,6 +1,7 @@
 //! Combines each transport with each fault and each command. A broken program must fail, and a
 //! correct one must pass.
 
+use support::require;
 use support::test_env::TestEnv;
 use workloads::fault::Fault;
 
@@ -125,7 +126,7 @@ fn record_run(env: &TestEnv, is_broken: bool) -> Result<(), String> {
 
 #[test]
 fn every_fault_works_with_every_transport() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
 
     let cells = product(Fault::ALL, &TRANSPORTS);
     check_cells(cells, 7, |&(fault, transport)| {
@@ -143,7 +144,7 @@ fn every_fault_works_with_every_transport() {
 
 #[test]
 fn every_command_works_with_every_transport() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.write(
         "suite.toml",
         "suite = { name = 's', title = 't' }\n\
@@ -170,7 +171,7 @@ fn every_command_works_with_every_transport() {
 
 #[test]
 fn crash_points_work_with_every_transport() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     // A machine without power is silent, so the only client must give up before the run ends.
     let args = format!("{CONTROL} --crash-points=3 --rate 60 --option timeout=300");
 

@@ -2,12 +2,13 @@
 
 use support::program::{Program, python_node, python_script};
 use support::run::{RunBuilder, RunOutput};
+use support::{Skip, require};
 
 /// Creates a node that relays test bodies. `bodies` is Python code that defines `BODIES`.
 ///
 /// On its first request, n0 sends each body to n1, and it responds once n1 has received them all.
 /// n1 appends every line from n0 to the file `received`.
-fn relay_node(bodies: &str) -> Option<Program> {
+fn relay_node(bodies: &str) -> Result<Program, Skip> {
     let text = format!(
         r#"
 import json, sys
@@ -93,9 +94,7 @@ fn unusual_bodies_are_delivered_unchanged() {
         .collect();
     let deep_expression = r#"b'{"d":' + b'[' * 500 + b']' * 500 + b'}'"#;
     let bodies = format!("BODIES = [{}, {deep_expression}]", literals.join(", "));
-    let Some(node) = relay_node(&bodies) else {
-        return;
-    };
+    let node = require!(relay_node(&bodies));
 
     let outcome = run(&node);
 
@@ -115,9 +114,7 @@ fn python_bytes(text: &str) -> String {
 #[test]
 fn five_megabyte_messages_are_delivered_intact() {
     let bodies = r#"BODIES = [b'{"x":"' + b'%d' % i * (5 << 20) + b'"}' for i in range(4)]"#;
-    let Some(node) = relay_node(bodies) else {
-        return;
-    };
+    let node = require!(relay_node(bodies));
 
     let mut outcome = run(&node);
     outcome.assert_valid().assert_echo_check_passed();
@@ -151,9 +148,7 @@ fn accepts_five_megabyte_response() {
     let functions = "
 def on(m):
     reply(m, {'type': 'echo_ok', 'echo': m['body']['echo'], 'more': 'x' * (5 << 20)})";
-    let Some(node) = python_node(functions) else {
-        return;
-    };
+    let node = require!(python_node(functions));
 
     let outcome = RunBuilder::echo(&node).flag("--rate", "20").output();
 

@@ -1,6 +1,7 @@
 //! Tests nodes that exit or stop responding during a run.
 
 use support::program::python_node;
+use support::require;
 use support::run::RunBuilder;
 
 #[test]
@@ -11,9 +12,7 @@ def on(m):
         sys.stderr.write('out of ideas\\n')
         sys.exit(3)
     echo(m)";
-    let Some(node) = python_node(functions) else {
-        return;
-    };
+    let node = require!(python_node(functions));
 
     let outcome = RunBuilder::echo(&node)
         .flag("--node-count", "3")
@@ -47,9 +46,7 @@ def on(m):
     if count == 9:
         os.kill(os.getpid(), signal.SIGSEGV)
     echo(m)";
-    let Some(node) = python_node(functions) else {
-        return;
-    };
+    let node = require!(python_node(functions));
 
     let outcome = RunBuilder::echo(&node).output();
 
@@ -64,9 +61,7 @@ def on(m):
     while me == 'n0' and count == 8:
         time.sleep(1000)
     echo(m)";
-    let Some(node) = python_node(functions) else {
-        return;
-    };
+    let node = require!(python_node(functions));
 
     let outcome = RunBuilder::echo(&node)
         .flag("--node-count", "2")

@@ -2,6 +2,7 @@
 
 use support::program::{Program, python_node, python_script};
 use support::run::{RunBuilder, RunOutput};
+use support::{Skip, require};
 
 /// A node that discards its input and prints nothing, which looks the same as unflushed output.
 const SILENT_NODE: &str = "#!/bin/sh\nexec cat > /dev/null\n";
@@ -35,9 +36,7 @@ def write(text):
         sys.stdout.flush()
 def on(m):
     echo(m)";
-    let Some(node) = python_node(functions) else {
-        return;
-    };
+    let node = require!(python_node(functions));
 
     let outcome = two_node_run(&node).flag("--init-timeout", "1500").output();
 
@@ -53,9 +52,7 @@ fn two_node_run(node: &Program) -> RunBuilder<'_> {
 #[test]
 fn exit_at_startup_shows_stderr() {
     let text = "import sys\nsys.exit('no module named raft')\n";
-    let Some(node) = python_script("node.py", text) else {
-        return;
-    };
+    let node = require!(python_script("node.py", text));
 
     let outcome = RunBuilder::echo(&node).output();
 
@@ -131,9 +128,7 @@ fn slow_startup_within_init_timeout_passes() {
     let functions = "
 time.sleep(3)
 def on(m): echo(m)";
-    let Some(node) = python_node(functions) else {
-        return;
-    };
+    let node = require!(python_node(functions));
 
     let outcome = RunBuilder::echo(&node)
         .flag("--init-timeout", "10000")
@@ -149,9 +144,7 @@ fn twenty_five_slow_nodes_do_not_starve_each_other() {
     let functions = "
 total = sum(i * i for i in range(200_000))
 def on(m): echo(m)";
-    let Some(node) = python_node(functions) else {
-        return;
-    };
+    let node = require!(python_node(functions));
 
     let outcome = RunBuilder::echo(&node)
         .flag("--node-count", "25")
@@ -174,9 +167,7 @@ def on_init(m):
     reply(m, {'type': 'error', 'code': 10, 'text': 'what is init?'})
 def on(m):
     echo(m)";
-    let Some(node) = python_node(functions) else {
-        return;
-    };
+    let node = require!(python_node(functions));
 
     let outcome = RunBuilder::echo(&node).output();
 
@@ -186,7 +177,7 @@ def on(m):
 }
 
 /// Creates an echo node that responds to `init` with the Python expression `response`.
-fn node_with_init_response(response: &str) -> Option<Program> {
+fn node_with_init_response(response: &str) -> Result<Program, Skip> {
     python_node(&format!(
         "
 def on_init(m):
@@ -198,9 +189,7 @@ def on(m):
 
 #[test]
 fn init_ok_without_in_reply_to_is_nonfatal_violation() {
-    let Some(node) = node_with_init_response("{'type': 'init_ok'}") else {
-        return;
-    };
+    let node = require!(node_with_init_response("{'type': 'init_ok'}"));
 
     let outcome = RunBuilder::echo(&node).output();
 
@@ -215,9 +204,9 @@ fn init_ok_without_in_reply_to_is_nonfatal_violation() {
 
 #[test]
 fn init_ok_with_wrong_in_reply_to_is_nonfatal_violation() {
-    let Some(node) = node_with_init_response("{'type': 'init_ok', 'in_reply_to': 1}") else {
-        return;
-    };
+    let node = require!(node_with_init_response(
+        "{'type': 'init_ok', 'in_reply_to': 1}"
+    ));
 
     let outcome = two_node_run(&node).output();
 

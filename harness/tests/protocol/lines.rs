@@ -1,13 +1,12 @@
 //! Tests lines on stdout that are invalid or unusually formatted messages.
 
 use support::program::{python_node, python_script};
+use support::require;
 use support::run::RunBuilder;
 
 #[test]
 fn logging_on_stdout_is_quoted_with_a_hint() {
-    let Some(node) = python_node("def on(m): write('got a message\\n'); echo(m)") else {
-        return;
-    };
+    let node = require!(python_node("def on(m): write('got a message\\n'); echo(m)"));
 
     let outcome = RunBuilder::echo(&node).output();
 
@@ -18,9 +17,7 @@ fn logging_on_stdout_is_quoted_with_a_hint() {
 
 #[test]
 fn logging_on_stdout_is_a_warning_when_lenient() {
-    let Some(node) = python_node("def on(m): write('got a message\\n'); echo(m)") else {
-        return;
-    };
+    let node = require!(python_node("def on(m): write('got a message\\n'); echo(m)"));
 
     let outcome = RunBuilder::echo(&node).switch("--lenient").output();
 
@@ -33,9 +30,9 @@ fn logging_on_stdout_is_a_warning_when_lenient() {
 
 #[test]
 fn python_dict_repr_suggests_json_dumps() {
-    let Some(node) = python_node("def on(m): write(str({'src': me}) + '\\n'); echo(m)") else {
-        return;
-    };
+    let node = require!(python_node(
+        "def on(m): write(str({'src': me}) + '\\n'); echo(m)"
+    ));
 
     let outcome = RunBuilder::echo(&node).output();
 
@@ -50,9 +47,7 @@ def on(m):
     if count == 1:
         write('{\"src\":\"n0\"}{\"src\":\"n0\"}\\n')
     echo(m)";
-    let Some(node) = python_node(functions) else {
-        return;
-    };
+    let node = require!(python_node(functions));
 
     let outcome = RunBuilder::echo(&node).output();
 
@@ -63,9 +58,7 @@ def on(m):
 #[test]
 fn reports_missing_envelope_field() {
     let functions = r#"def on(m): write('{"src":"n0","body":{}}\n'); echo(m)"#;
-    let Some(node) = python_node(functions) else {
-        return;
-    };
+    let node = require!(python_node(functions));
 
     let outcome = RunBuilder::echo(&node).output();
 
@@ -80,9 +73,7 @@ fn reports_invalid_utf8() {
 def on(m):
     os.write(1, b'{\"caf\\xe9\":1}\\n')
     echo(m)";
-    let Some(node) = python_node(functions) else {
-        return;
-    };
+    let node = require!(python_node(functions));
 
     let outcome = RunBuilder::echo(&node).output();
 
@@ -99,9 +90,7 @@ def write(text):
 
 def on(m):
     echo(m)"#;
-    let Some(node) = python_node(functions) else {
-        return;
-    };
+    let node = require!(python_node(functions));
 
     let outcome = RunBuilder::echo(&node).output();
 
@@ -116,9 +105,7 @@ def on_init(m):
     reply(m, {'type': 'init_ok'})
 def on(m):
     echo(m)";
-    let Some(node) = python_node(functions) else {
-        return;
-    };
+    let node = require!(python_node(functions));
 
     let outcome = RunBuilder::echo(&node).output();
 
@@ -133,9 +120,7 @@ def on(m):
     if count == 4:
         send('c1', {'all': 'x' * (17 << 20)})
     echo(m)";
-    let Some(node) = python_node(functions) else {
-        return;
-    };
+    let node = require!(python_node(functions));
 
     let outcome = RunBuilder::echo(&node).flag("--timeout", "30000").output();
 
@@ -164,9 +149,7 @@ for line in sys.stdin:
     m = json.loads(line)
     reply(m, {"type": "echo_ok", "echo": m["body"]["echo"]})
 "#;
-    let Some(node) = python_script("node.py", text) else {
-        return;
-    };
+    let node = require!(python_script("node.py", text));
 
     let outcome = RunBuilder::echo(&node)
         .flag("--node-count", "2")

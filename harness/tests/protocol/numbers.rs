@@ -3,14 +3,13 @@
 use std::fs;
 
 use support::program::python_node;
+use support::require;
 use support::run::RunBuilder;
 
 #[test]
 fn forty_digit_ids_keep_full_precision() {
     let functions = "def on(m): reply(m, {'type': 'generate_ok', 'id': 10**39 + count})";
-    let Some(node) = python_node(functions) else {
-        return;
-    };
+    let node = require!(python_node(functions));
 
     let outcome = RunBuilder::new("unique-ids", &node).output();
 
@@ -36,9 +35,7 @@ def on(m):
     write('{{"src":"n0","dest":"%s","body":{{"type":"generate_ok","id":%s,'
           '"in_reply_to":%d}}}}\n' % (m['src'], i, m['body']['msg_id']))"#
         );
-        let Some(node) = python_node(&functions) else {
-            return;
-        };
+        let node = require!(python_node(&functions));
 
         let outcome = RunBuilder::new("unique-ids", &node).output();
 

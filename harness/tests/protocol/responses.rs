@@ -2,10 +2,11 @@
 
 use support::program::{Program, python_node};
 use support::run::{RunBuilder, RunOutput};
+use support::{Skip, require};
 
 /// Creates a node that handles every odd-numbered request with the Python code `bad_response`, and
 /// the others correctly.
-fn alternating_node(bad_response: &str) -> Option<Program> {
+fn alternating_node(bad_response: &str) -> Result<Program, Skip> {
     python_node(&format!(
         "
 def wrong(m):
@@ -28,9 +29,7 @@ fn run(node: &Program) -> RunOutput {
 fn reports_string_in_reply_to() {
     let bad_response = "send(m['src'], {'type': 'echo_ok', 'echo': m['body']['echo'], \
                  'in_reply_to': str(m['body']['msg_id'])})";
-    let Some(node) = alternating_node(bad_response) else {
-        return;
-    };
+    let node = require!(alternating_node(bad_response));
 
     let outcome = run(&node);
 
@@ -42,9 +41,7 @@ fn reports_string_in_reply_to() {
 #[test]
 fn reports_unknown_in_reply_to() {
     let bad_response = "send(m['src'], {'type': 'echo_ok', 'echo': '', 'in_reply_to': 4711})";
-    let Some(node) = alternating_node(bad_response) else {
-        return;
-    };
+    let node = require!(alternating_node(bad_response));
 
     let outcome = run(&node);
 
@@ -60,9 +57,7 @@ fn reports_unknown_in_reply_to() {
 #[test]
 fn reports_missing_in_reply_to() {
     let bad_response = "send(m['src'], {'type': 'echo_ok', 'echo': m['body']['echo']})";
-    let Some(node) = alternating_node(bad_response) else {
-        return;
-    };
+    let node = require!(alternating_node(bad_response));
 
     let outcome = run(&node);
 
@@ -76,9 +71,7 @@ fn reports_missing_in_reply_to() {
 fn reports_unsolicited_response() {
     let bad_response = "echo(m); send('c10', {'type': 'echo_ok', 'in_reply_to': 999}); \
                  send('c10', {'type': 'echo_ok', 'in_reply_to': 10 ** 30})";
-    let Some(node) = alternating_node(bad_response) else {
-        return;
-    };
+    let node = require!(alternating_node(bad_response));
 
     let outcome = run(&node);
 
@@ -92,9 +85,7 @@ fn reports_unsolicited_response() {
 fn reports_unknown_destinations() {
     let bad_response = "echo(m); send('c99', {'type': 'echo_ok', 'in_reply_to': 1}); \
                  send('n7', {'type': 'gossip'})";
-    let Some(node) = alternating_node(bad_response) else {
-        return;
-    };
+    let node = require!(alternating_node(bad_response));
 
     let outcome = run(&node);
 
@@ -117,9 +108,7 @@ def on(m):
     if late and time.time() - begun > 1.5:
         echo(late.pop())
 begun = time.time()";
-    let Some(node) = python_node(functions) else {
-        return;
-    };
+    let node = require!(python_node(functions));
 
     let outcome = RunBuilder::echo(&node)
         .flag("--concurrency", "3")
@@ -138,9 +127,7 @@ begun = time.time()";
 
 #[test]
 fn duplicate_responses_do_not_fail_run() {
-    let Some(node) = python_node("def on(m): echo(m); echo(m)") else {
-        return;
-    };
+    let node = require!(python_node("def on(m): echo(m); echo(m)"));
 
     let outcome = RunBuilder::echo(&node).output();
 
@@ -151,9 +138,7 @@ fn duplicate_responses_do_not_fail_run() {
 #[test]
 fn wrong_response_type_is_quoted_with_request() {
     let bad_response = "reply(m, {'type': 'echo', 'echo': m['body']['echo']})";
-    let Some(node) = alternating_node(bad_response) else {
-        return;
-    };
+    let node = require!(alternating_node(bad_response));
 
     let outcome = run(&node);
 
@@ -168,9 +153,7 @@ fn wrong_response_type_is_quoted_with_request() {
 
 #[test]
 fn non_string_response_type_is_malformed() {
-    let Some(node) = alternating_node("reply(m, {'type': 3})") else {
-        return;
-    };
+    let node = require!(alternating_node("reply(m, {'type': 3})"));
 
     let outcome = run(&node);
 
@@ -185,9 +168,7 @@ fn non_string_response_type_is_malformed() {
 
 #[test]
 fn response_with_missing_field_is_malformed() {
-    let Some(node) = alternating_node("reply(m, {'type': 'echo_ok'})") else {
-        return;
-    };
+    let node = require!(alternating_node("reply(m, {'type': 'echo_ok'})"));
 
     let outcome = run(&node);
 
@@ -197,9 +178,9 @@ fn response_with_missing_field_is_malformed() {
 
 #[test]
 fn response_with_lone_surrogate_is_malformed() {
-    let Some(node) = alternating_node(r"reply(m, {'type': 'echo_ok', 'echo': '\ud800'})") else {
-        return;
-    };
+    let node = require!(alternating_node(
+        r"reply(m, {'type': 'echo_ok', 'echo': '\ud800'})"
+    ));
 
     let outcome = run(&node);
 
@@ -213,9 +194,9 @@ fn response_with_lone_surrogate_is_malformed() {
 
 #[test]
 fn run_without_acknowledgments_is_invalid() {
-    let Some(node) = python_node("def on(m): reply(m, {'type': 'error', 'code': 10})") else {
-        return;
-    };
+    let node = require!(python_node(
+        "def on(m): reply(m, {'type': 'error', 'code': 10})"
+    ));
 
     let outcome = RunBuilder::echo(&node).output();
 
@@ -246,9 +227,7 @@ def on(m):
     body = {'type': 'echo_ok', 'echo': m['body']['echo'], 'in_reply_to': m['body']['msg_id']}
     sys.stdout.write(json.dumps({'src': 'node1', 'dest': m['src'], 'body': body}) + '\\n')
     sys.stdout.flush()";
-    let Some(node) = python_node(functions) else {
-        return;
-    };
+    let node = require!(python_node(functions));
 
     let outcome = run(&node);
 

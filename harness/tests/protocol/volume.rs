@@ -3,10 +3,10 @@
 
 use std::fs;
 
-use support::host;
 use support::proc::{self, peak_memory_mb, poll_until};
 use support::program::python_node;
 use support::run::{RunBuilder, RunOutput};
+use support::{Skip, host, require};
 use workloads::event::MessageEventKind;
 
 use crate::replay::journal::{messages, read_events};
@@ -27,10 +27,8 @@ fn watch_peak_memory_mb(pid: u32) -> u64 {
 }
 
 /// Runs to completion and asserts that the harness's peak memory stayed below `MAX_MEMORY_MB`.
-fn run_with_memory_check(run: &RunBuilder<'_>) -> RunOutput {
-    if !proc::require_procfs() {
-        return run.output();
-    }
+fn run_with_memory_check(run: &RunBuilder<'_>) -> Result<RunOutput, Skip> {
+    host::procfs()?;
 
     let running = run.spawn();
     let pid = running.child.id();
@@ -40,7 +38,7 @@ fn run_with_memory_check(run: &RunBuilder<'_>) -> RunOutput {
 
     assert!(peak_mb > 0, "never measured");
     assert!(peak_mb < MAX_MEMORY_MB, "{peak_mb} MB: {outcome}");
-    outcome
+    Ok(outcome)
 }
 
 #[test]
@@ -52,9 +50,7 @@ def on(m):
     echo(m)
     line = json.dumps({'src': me, 'dest': 'n1', 'body': {'type': 'gossip', 'all': [1] * 20}})
     write((line + '\\n') * 60_000 * (me == 'n0'))";
-    let Some(node) = python_node(functions) else {
-        return;
-    };
+    let node = require!(python_node(functions));
 
     // Test both virtual and real time, because a message storm stops the run only in virtual time.
     for time in ["auto", "real"] {
@@ -67,7 +63,7 @@ def on(m):
             .flag("--time", time);
 
         // The high latency keeps all messages in flight at once, even on a slow machine.
-        let outcome = run_with_memory_check(&run.flag("--latency", "2000"));
+        let outcome = require!(run_with_memory_check(&run.flag("--latency", "2000")));
 
         outcome.assert_invalid();
         let parts = [
@@ -81,12 +77,10 @@ def on(m):
     }
 }
 
-/// Performs `run` and asserts that a message storm stopped it early. Returns `None` in real time,
-/// where a storm does not stop the run.
-fn run_until_storm(run: &RunBuilder<'_>) -> Option<RunOutput> {
-    if !host::require_virtual_time() {
-        return None;
-    }
+/// Performs `run` and asserts that a message storm stopped it early. Requires virtual time, because
+/// a storm does not stop a run in real time.
+fn run_until_storm(run: &RunBuilder<'_>) -> Result<RunOutput, Skip> {
+    host::virtual_time()?;
 
     let outcome = run.output();
 
@@ -94,7 +88,7 @@ fn run_until_storm(run: &RunBuilder<'_>) -> Option<RunOutput> {
     let duration_s = outcome.document["stats"]["virtual_s"].as_f64();
     assert!(duration_s.is_some_and(|seconds| seconds < 5.0), "{outcome}");
     outcome.assert_anomaly_contains("protocol", "message-storm", &["The run was stopped."]);
-    Some(outcome)
+    Ok(outcome)
 }
 
 /// A naive broadcast node that forwards every message to its peers, even if it has seen the value
@@ -114,35 +108,25 @@ def on(m):
 
 #[test]
 fn storm_fails_even_when_lenient() {
-    let Some(node) = python_node(FLOODING_NODE) else {
-        return;
-    };
+    let node = require!(python_node(FLOODING_NODE));
     let run = RunBuilder::new("broadcast", &node)
         .flag("--node-count", "3")
         .flag("--time-limit", "5");
 
-    if host::require_virtual_time() {
-        let outcome = run.switch("--lenient").output();
-        assert_eq!(outcome.document["verdict"], "invalid", "{outcome}");
-    }
+    require!(host::virtual_time());
+    let outcome = run.switch("--lenient").output();
+    assert_eq!(outcome.document["verdict"], "invalid", "{outcome}");
 }
 
 #[test]
 fn broadcast_loop_stops_virtual_time_run() {
-    let Some(node) = python_node(FLOODING_NODE) else {
-        return;
-    };
+    let node = require!(python_node(FLOODING_NODE));
     let run = RunBuilder::new("broadcast", &node)
         .flag("--node-count", "3")
         .flag("--time-limit", "5");
 
-    let Some(outcome) = run_until_storm(&run) else {
-        return;
-    };
+    let outcome = require!(run_until_storm(&run));
 
-    if host::require_exact_replay() {
-        assert_eq!(outcome.document["level"], "exact", "{outcome}");
-    }
     let parts = [
         "the traffic never dies down",
         "had type `broadcast`",
@@ -155,6 +139,9 @@ fn broadcast_loop_stops_virtual_time_run() {
         .filter(|message| message.kind == MessageEventKind::Send && message.src.starts_with('n'))
         .count();
     assert!(sent_by_nodes > 1_000, "{outcome}");
+
+    require!(host::exact_replay());
+    assert_eq!(outcome.document["level"], "exact", "{outcome}");
 }
 
 #[test]
@@ -170,14 +157,11 @@ fn endless_responses_and_garbage_are_storms() {
 
     for (statement, part) in cases {
         let functions = format!("def on(m):\n    while True: {statement}");
-        let Some(node) = python_node(&functions) else {
-            return;
-        };
+        let node = require!(python_node(&functions));
         let run = RunBuilder::echo(&node).flag("--time-limit", "5");
 
-        if let Some(outcome) = run_until_storm(&run) {
-            outcome.assert_anomaly_contains("protocol", "message-storm", &[part]);
-        }
+        let outcome = require!(run_until_storm(&run));
+        outcome.assert_anomaly_contains("protocol", "message-storm", &[part]);
     }
 }
 
@@ -189,15 +173,13 @@ def on(m):
         for _ in range(100):
             write(('?' * 9_999 + '\\n') * 100)
     echo(m)";
-    let Some(node) = python_node(functions) else {
-        return;
-    };
+    let node = require!(python_node(functions));
     let run = RunBuilder::echo(&node)
         .flag("--node-count", "2")
         .flag("--timeout", "100000")
         .flag("--time-limit", "1");
 
-    let outcome = run_with_memory_check(&run);
+    let outcome = require!(run_with_memory_check(&run));
 
     outcome.assert_invalid().assert_echo_check_passed();
     let parts = ["n1", "???", "(9999 bytes)", "(9999 more like this)"];

@@ -1,5 +1,6 @@
 //! The points at which the threads of each language switch.
 
+use support::require;
 use support::test_env::TestEnv;
 
 use super::{assert_verdict, set_up, set_up_native};
@@ -16,9 +17,7 @@ fn assert_exposes(env: &TestEnv, command: &str) {
 
 #[test]
 fn stripped_go_program_switches_at_mutexes_channels_and_atomics() {
-    let Some(env) = set_up_native("go") else {
-        return;
-    };
+    let env = require!(set_up_native("go"));
     env.assert_succeeds("go build -ldflags='-s -w' -o main primitives/main.go");
     for kind in ["mutex", "channel", "atomic"] {
         assert_exposes(&env, &format!("./main {kind}"));
@@ -27,9 +26,7 @@ fn stripped_go_program_switches_at_mutexes_channels_and_atomics() {
 
 #[test]
 fn cpp_switches_at_locks_however_it_is_linked() {
-    let Some(env) = set_up_native("c++") else {
-        return;
-    };
+    let env = require!(set_up_native("c++"));
     env.assert_succeeds("c++ -O2 -g -c counter.cpp");
     for flags in ["-static", "-s -no-pie", ""] {
         env.assert_succeeds(&format!("c++ -pthread {flags} -o counter counter.o"));
@@ -44,9 +41,7 @@ fn cpp_switches_at_locks_however_it_is_linked() {
 
 #[test]
 fn rust_switches_at_inlined_locks() {
-    let Some(env) = set_up_native("rustc") else {
-        return;
-    };
+    let env = require!(set_up_native("rustc"));
     env.assert_succeeds("rustc -O -C strip=symbols counter.rs");
     assert_exposes(&env, "./counter");
 }
@@ -54,7 +49,7 @@ fn rust_switches_at_inlined_locks() {
 /// The interpreter is the oracle: it loses updates natively in exactly the same functions.
 #[test]
 fn python_switches_only_where_the_interpreter_can() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let is_recent = env
         .run_shell("python3 -c 'import sys; assert sys.version_info >= (3, 11)'")
         .is_success();
@@ -84,7 +79,7 @@ fn python_switches_only_where_the_interpreter_can() {
 
 #[test]
 fn threads_that_cannot_be_explored_are_noted() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let run = env.run_json("test --explore --seed 1 -- python3 -I bytecode.py locked 10");
     assert_eq!(run["verdict"], "valid");
     assert!(run["warnings"].to_string().contains("only at system calls"));
@@ -94,7 +89,7 @@ fn threads_that_cannot_be_explored_are_noted() {
 
 #[test]
 fn python_keeps_its_own_search_path_and_customization() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.write(
         "own/sitecustomize.py",
         "import sys\nsys.is_customized = True\n",
@@ -112,9 +107,7 @@ fn python_keeps_its_own_search_path_and_customization() {
 
 #[test]
 fn forked_child_and_spin_loop_survive_breakpoints() {
-    let Some(env) = set_up_native("cc") else {
-        return;
-    };
+    let env = require!(set_up_native("cc"));
     env.write(
         "fork.c",
         "#include <pthread.h>

@@ -10,23 +10,20 @@ mod timing;
 
 use std::ops::RangeInclusive;
 
-use support::is_nightly;
 use support::test_env::TestEnv;
+use support::{Skip, host, is_nightly};
 
 /// Returns an environment with a copy of `fixtures/races`, if runs replay exactly.
-fn set_up() -> Option<TestEnv> {
+fn set_up() -> Result<TestEnv, Skip> {
     let env = TestEnv::with_exact_replay()?;
     env.assert_succeeds("cp -r $FIXTURES/races/. .");
-    Some(env)
+    Ok(env)
 }
 
 /// Like [`set_up`], if `compiler` is installed and its machine code can be explored.
-fn set_up_native(compiler: &str) -> Option<TestEnv> {
-    if std::env::consts::ARCH != "x86_64" {
-        support::skip::report("it needs x86-64");
-        return None;
-    }
-    TestEnv::with_tools(&[compiler])?;
+fn set_up_native(compiler: &str) -> Result<TestEnv, Skip> {
+    Skip::unless(std::env::consts::ARCH == "x86_64", "it needs x86-64")?;
+    host::program(compiler)?;
     set_up()
 }
 

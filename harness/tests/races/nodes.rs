@@ -1,8 +1,8 @@
 //! Races between the handlers of a node.
 
 use serde_json::Value;
-use support::sample;
 use support::test_env::TestEnv;
+use support::{require, sample};
 
 use super::{assert_verdict, set_up, set_up_native};
 
@@ -22,9 +22,7 @@ fn shrink_switches(env: &TestEnv, program: &str) -> Value {
 
 #[test]
 fn go_nodes() {
-    let Some(env) = set_up_native("go") else {
-        return;
-    };
+    let env = require!(set_up_native("go"));
     env.assert_succeeds("mkdir locked && sed 24,25d relock/relock.go > locked/main.go");
     assert_verdict(&env, &format!("{IDS} --bin relock"), "invalid");
     assert_verdict(&env, &format!("{IDS} --bin unlocked"), "invalid");
@@ -40,16 +38,14 @@ fn go_nodes() {
 
 #[test]
 fn python_nodes() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     assert_verdict(&env, &format!("{IDS} --bin relock.py"), "invalid");
     assert_verdict(&env, &format!("{IDS} --bin locked.py"), "valid");
 }
 
 #[test]
 fn c_nodes() {
-    let Some(env) = set_up_native("cc") else {
-        return;
-    };
+    let env = require!(set_up_native("cc"));
     env.assert_succeeds("mkdir ids && cp $FIXTURES/scenarios/threaded_ids.c ids");
     assert_verdict(&env, &format!("{IDS} --bin ids -- two-sections"), "invalid");
     assert_verdict(&env, &format!("{IDS} --bin ids -- correct"), "valid");
@@ -62,9 +58,7 @@ fn c_nodes() {
 
 #[test]
 fn failed_build_with_the_detector_is_only_a_note() {
-    let Some(env) = set_up_native("cc") else {
-        return;
-    };
+    let env = require!(set_up_native("cc"));
     env.write(
         "ids/main.c",
         "#ifdef __SANITIZE_THREAD__\n#error unsupported\n#endif\n",
@@ -88,9 +82,7 @@ fn failed_build_with_the_detector_is_only_a_note() {
 
 #[test]
 fn c11_threads_run_without_the_detector_that_would_crash() {
-    let Some(env) = set_up_native("cc") else {
-        return;
-    };
+    let env = require!(set_up_native("cc"));
     env.write(
         "ids/main.c",
         "#include <pthread.h>\n#include <threads.h>\n\
@@ -106,9 +98,7 @@ fn c11_threads_run_without_the_detector_that_would_crash() {
 
 #[test]
 fn shrunk_go_run_shows_both_goroutines() {
-    let Some(env) = set_up_native("go") else {
-        return;
-    };
+    let env = require!(set_up_native("go"));
     env.assert_succeeds("go build -o node relock/relock.go");
 
     let switches = shrink_switches(&env, "./node");
@@ -126,7 +116,7 @@ fn shrunk_go_run_shows_both_goroutines() {
 
 #[test]
 fn shrunk_python_run_keeps_few_switches() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let switches = shrink_switches(&env, "relock.py");
     assert!(
         switches["shown"].to_string().contains("relock.py:"),
@@ -136,7 +126,7 @@ fn shrunk_python_run_keeps_few_switches() {
 
 #[test]
 fn race_costs_only_its_own_item() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let grade = "grade unique-ids --item alone --item races";
     assert_eq!(
         env.run_json(&format!("{grade} --bin locked.py"))["points"],
@@ -155,9 +145,7 @@ fn race_costs_only_its_own_item() {
 
 #[test]
 fn brief_item_lasts_longer_in_real_time() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
 
     let grade = env.run_json(
         "grade quorum-kv-http --item races --time real --bin splitbrain -- node quorum-kv",
@@ -172,7 +160,7 @@ fn brief_item_lasts_longer_in_real_time() {
 
 #[test]
 fn race_is_a_warning_in_gossip_glomers() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let grade = "splitbrain grade gossip-glomers --item 2-races --bin relock.py";
     env.assert_prints(grade, 0, "Warning: passed");
     env.assert_prints(&format!("{grade} --strict"), 1, "Duplicate ID");
@@ -195,7 +183,7 @@ fn default_suite_keeps_the_clients_that_its_task_prescribes() {
 
 #[test]
 fn reference_nodes_pass_despite_stalls() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let count = if support::is_nightly() { 6 } else { 2 };
     for workload in sample::select(workloads::workload_names(), 15) {
         let flags = match workload {

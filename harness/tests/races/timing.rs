@@ -2,11 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use support::require;
+
 use super::set_up;
 
 #[test]
 fn slow_thread_fails_a_test_that_sleeps_but_not_one_that_joins() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let test = "splitbrain test slow-thread/app.toml --seed 1 --explore 2 --test-count 10";
     env.assert_prints(test, 1, "the thread has not finished");
 
@@ -18,7 +20,7 @@ fn slow_thread_fails_a_test_that_sleeps_but_not_one_that_joins() {
 
 #[test]
 fn campaign_without_servers_searches_schedules() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_succeeds(
         "sed -i 's/minutes = 0.1/seeds = 4\\nvary = true/' slow-thread/campaign.toml",
     );
@@ -31,7 +33,7 @@ fn campaign_without_servers_searches_schedules() {
 
 #[test]
 fn stalls_reach_seconds_and_extend_the_timeout() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.write(
         "sleep.toml",
         "scenario.name = 'sleep'
@@ -58,7 +60,7 @@ fn stalls_reach_seconds_and_extend_the_timeout() {
 
 #[test]
 fn request_that_times_out_during_a_stall_is_excused() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let tests = env.run_json(
         "test -w unique-ids --node-count 1 --timeout 50 --rate 50 --time-limit 4 --explore 1 \
          --seed 1 --test-count 6 --bin splitbrain -- node unique-ids",
@@ -74,7 +76,7 @@ fn request_that_times_out_during_a_stall_is_excused() {
 
 #[test]
 fn wall_clock_starts_at_any_fraction_of_a_second() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_succeeds(
         "splitbrain test --explore --time-limit 0.001 --seed 1 --test-count 10 --out runs/all \
          -- date +%1N",
@@ -88,7 +90,7 @@ fn wall_clock_starts_at_any_fraction_of_a_second() {
 
 #[test]
 fn command_runs_verbatim_in_a_copy() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let script = r#"rm locked.py && printf %s "$0"; false"#;
     let word = r#"{node} {{a}} ${b} "\"#;
 
@@ -104,6 +106,6 @@ fn command_runs_verbatim_in_a_copy() {
 
 #[test]
 fn guide_to_flaky_tests_is_true() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.check_doc_page("how-to/reproduce-a-flaky-test.md");
 }

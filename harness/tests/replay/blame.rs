@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use support::binary;
+use support::{binary, require};
 
 use super::{read_json, record_run, splitbrain};
 
@@ -13,9 +13,7 @@ const TRIGGER_MESSAGE: u64 = 8;
 
 #[test]
 fn blames_the_request_that_causes_a_later_crash() {
-    let Some(dir) = record_run("broadcast", &[]) else {
-        return;
-    };
+    let dir = require!(record_run("broadcast", &[]));
     let dir = dir.path();
     let output = splitbrain(dir, &["blame", "run"]);
     assert_eq!(output.exit_code, Some(65), "a passing run: {output}");
@@ -68,9 +66,7 @@ done | {} node echo
 /// With random thread scheduling, even the timer of a fault that never starts affects the run.
 #[test]
 fn continuations_repeat_the_past_with_waiting_faults_and_random_scheduling() {
-    let Some(dir) = record_run("echo", &[]) else {
-        return;
-    };
+    let dir = require!(record_run("echo", &[]));
     let test = "test -q -w raft --out raft --node-count 3 --rate 30 --time-limit 2 --explore 4 \
                 --nemesis kill,delay --nemesis-target sender --nemesis-interval 0.1 \
                 --stop-on-violation --seed 4 --bin";

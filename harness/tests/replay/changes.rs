@@ -1,24 +1,24 @@
 //! Replays failures after the program has changed or moved, and as regression tests.
 
-use support::is_nightly;
 use support::test_env::TestEnv;
+use support::{Skip, is_nightly, require};
 
 const ECHO: &str = "splitbrain -q test -w echo --node-count 1 --time-limit 1 --seed 1";
 
 /// Records the failure of `app/main.py` in `app/run`. The mistake is in a module.
-fn failed_run() -> Option<TestEnv> {
+fn failed_run() -> Result<TestEnv, Skip> {
     let env = TestEnv::with_exact_replay()?;
     env.assert_prints(
         &format!("cp -r $FIXTURES/replay app; cd app; {ECHO} --out run --bin $PWD/main.py"),
         1,
         "FAIL",
     );
-    Some(env)
+    Ok(env)
 }
 
 #[test]
 fn fix_in_a_module_of_a_copied_checkout_is_recognized() {
-    let Some(env) = failed_run() else { return };
+    let env = require!(failed_run());
 
     env.assert_prints(
         "cp -r app copy; cd copy; splitbrain shrink run --max-runs 2",
@@ -40,7 +40,7 @@ fn fix_in_a_module_of_a_copied_checkout_is_recognized() {
 
 #[test]
 fn committed_plans_are_regression_tests() {
-    let Some(env) = failed_run() else { return };
+    let env = require!(failed_run());
     let replay = "splitbrain replay --max-runs 2 plans";
 
     // Each step builds on the previous ones. `{}` stands for the replay command.
@@ -85,9 +85,7 @@ fn committed_plans_are_regression_tests() {
 
 #[test]
 fn logging_and_lookups_do_not_move_a_run() {
-    let Some(env) = TestEnv::with_exact_replay() else {
-        return;
-    };
+    let env = require!(TestEnv::with_exact_replay());
     env.write("node.py", include_str!("../fixtures/nodes/echo_after.py"));
     let noise = "'import decimal' 'print(open(__file__).read(), os.stat(\".\"), file=sys.stderr)'";
 
@@ -103,9 +101,7 @@ fn logging_and_lookups_do_not_move_a_run() {
 
 #[test]
 fn race_survives_logging() {
-    let Some(env) = TestEnv::with_exact_replay() else {
-        return;
-    };
+    let env = require!(TestEnv::with_exact_replay());
     let program = include_str!("../fixtures/replay/counter.py");
     env.write("quiet.py", program);
     env.write("noisy.py", &program.replace("# print", "print"));
@@ -138,9 +134,7 @@ fn race_survives_logging() {
 
 #[test]
 fn only_a_thread_that_waits_is_preempted() {
-    let Some(env) = TestEnv::with_exact_replay() else {
-        return;
-    };
+    let env = require!(TestEnv::with_exact_replay());
     env.write("node.py", include_str!("../fixtures/nodes/echo_after.py"));
 
     for (code, level) in [
@@ -162,7 +156,7 @@ fn only_a_thread_that_waits_is_preempted() {
 
 #[test]
 fn replay_recreates_large_files() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     env.write(
         "node",
         "#!/bin/sh\nhead -c 9000000 /dev/zero >log; exec splitbrain node echo",

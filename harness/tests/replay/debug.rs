@@ -3,22 +3,20 @@
 //! In the programs in `fixtures/faulty`, a comment marks the line of each fault.
 
 use support::test_env::TestEnv;
-use support::{host, is_nightly};
+use support::{Skip, host, is_nightly, require};
 
 pub(super) const ECHO: &str =
     "splitbrain test -w echo --node-count 1 --concurrency 1 --time-limit 2 --seed 1 --out run";
 
-/// Returns an environment with a copy of the faulty program `file`, or reports a skipped test.
-pub(super) fn with_program(file: &str, tools: &[&str]) -> Option<TestEnv> {
-    if !host::require_exact_replay() {
-        return None;
-    }
+/// Returns an environment with a copy of the faulty program `file`.
+pub(super) fn with_program(file: &str, tools: &[&str]) -> Result<TestEnv, Skip> {
+    host::exact_replay()?;
     let env = TestEnv::with_tools(tools)?;
 
     // The C program doubles as the C++ program.
     let fixture = file.replace(".cpp", ".c");
     env.assert_succeeds(&format!("cp $FIXTURES/faulty/{fixture} {file}"));
-    Some(env)
+    Ok(env)
 }
 
 /// Returns the `FILE:LINE` of the comment that marks `fault`.
@@ -30,9 +28,7 @@ fn location_of(env: &TestEnv, file: &str, fault: &str) -> String {
 
 /// An endless loop takes seconds to detect, so most are left to the nightly run.
 fn assert_names_lines(file: &str, tools: &[&str], more_faults: &[&str]) {
-    let Some(env) = with_program(file, tools) else {
-        return;
-    };
+    let env = require!(with_program(file, tools));
     let mut faults = vec!["crash", "deadlock"];
     faults.extend(more_faults);
     if is_nightly() {
@@ -75,9 +71,7 @@ fn reports_name_lines_in_native_code() {
 
 #[test]
 fn reports_name_the_line_or_what_is_missing() {
-    let Some(env) = with_program("segfault.c", &["gdb"]) else {
-        return;
-    };
+    let env = require!(with_program("segfault.c", &["gdb"]));
     let test = format!("{ECHO} --bin");
 
     // Each step builds on the previous ones. `{}` stands for the test command.
@@ -114,9 +108,7 @@ fn reports_name_the_line_or_what_is_missing() {
 ///
 /// The pause at the prompt is longer than the timeout of the request.
 fn assert_debugs(file: &str, tools: &[&str], command: &str, value: &str) {
-    let Some(env) = with_program(file, tools) else {
-        return;
-    };
+    let env = require!(with_program(file, tools));
     // An argument that identifies the processes of this test.
     let tag = format!("{}-{file}", std::process::id());
     let run = env.run_json(&format!(
@@ -168,9 +160,7 @@ fn pdb_stops_in_the_handler() {
 
 #[test]
 fn other_points_tools_and_mistakes() {
-    let Some(env) = with_program("faulty.py", &[]) else {
-        return;
-    };
+    let env = require!(with_program("faulty.py", &[]));
     env.assert_succeeds(r#"sed -i '2s/$/; open("state", "w").write("saved")/' faulty.py"#);
     env.assert_prints(&format!("{ECHO} --bin faulty.py -- crash"), 1, "FAIL");
 
@@ -226,9 +216,7 @@ fn other_points_tools_and_mistakes() {
 
 #[test]
 fn debugger_waits_for_a_restart_and_stops_at_a_panic() {
-    let Some(env) = with_program("faulty.go", &["go", "gdb"]) else {
-        return;
-    };
+    let env = require!(with_program("faulty.go", &["go", "gdb"]));
 
     env.assert_prints(
         &format!("{ECHO} --bin faulty.go -- crash; printf 'c\\nbt\\n' | splitbrain debug run"),
@@ -250,9 +238,7 @@ fn debugger_waits_for_a_restart_and_stops_at_a_panic() {
 
 #[test]
 fn gdb_runs_no_script_and_is_confined() {
-    let Some(env) = with_program("script.c", &["gdb", "cc"]) else {
-        return;
-    };
+    let env = require!(with_program("script.c", &["gdb", "cc"]));
     let compile = r#"cc -g -DLIBRARY=\"$PWD/app/library\" script.c"#;
     env.assert_succeeds(&format!(
         "mkdir app; {compile} -o app/node && cp app/node app/library"
@@ -293,9 +279,7 @@ fn debuggers_do_not_get_the_terminal() {
             format!(r"p __import__('os').system('{probe}') and 'ed'.join([']detach', ''])"),
         ),
     ] {
-        let Some(env) = with_program(file, &["gdb", "cc", "script"]) else {
-            return;
-        };
+        let env = require!(with_program(file, &["gdb", "cc", "script"]));
         env.assert_prints(&format!("{ECHO} --bin {file} -- wrong"), 1, "FAIL");
         env.write("input", &format!("{input}\nquit\n"));
 

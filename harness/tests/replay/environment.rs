@@ -2,6 +2,7 @@
 //! program.
 
 use serde_json::Value;
+use support::require;
 use support::test_env::{ECHO_ARGS, NODES_DIR, TestEnv};
 
 fn read_json(env: &TestEnv, name: &str) -> Value {
@@ -10,7 +11,7 @@ fn read_json(env: &TestEnv, name: &str) -> Value {
 
 #[test]
 fn replay_uses_recorded_environment_without_storing_secrets() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
 
     env.run_shell(&format!(
         "TOKEN=hunter2 UNUSED=hunter2 splitbrain {ECHO_ARGS} --env TOKEN --out run \
@@ -36,7 +37,7 @@ fn replay_uses_recorded_environment_without_storing_secrets() {
 
 #[test]
 fn node_directory_is_stable_across_concurrent_runs() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     env.run_json(&format!(
         "{ECHO_ARGS} --out first --bin {NODES_DIR}/tells-its-directory.py"
     ));
@@ -47,7 +48,7 @@ fn node_directory_is_stable_across_concurrent_runs() {
 
 #[test]
 fn replay_records_overridden_program() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     for name in ["node.sh", "copy.sh"] {
         env.write(name, "#!/bin/sh\nexec splitbrain node echo\n");
     }
@@ -63,7 +64,7 @@ fn replay_records_overridden_program() {
 
 #[test]
 fn replay_of_changed_program_reports_whether_failure_is_fixed() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     env.write("node.sh", "#!/bin/sh\nexit 1\n");
     env.run_json(&format!("{ECHO_ARGS} --out run --bin ./node.sh"));
     let changes = [

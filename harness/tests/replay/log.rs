@@ -1,8 +1,8 @@
 //! `splitbrain log`, packet captures, and the traffic of a stuck node.
 
 use serde_json::Value;
-use support::host;
 use support::test_env::TestEnv;
+use support::{host, require};
 
 use super::debug::{ECHO, with_program};
 
@@ -27,9 +27,7 @@ fn event_kinds(env: &TestEnv, flags: &str) -> String {
 
 #[test]
 fn log_merges_and_filters_events() {
-    let Some(env) = with_program("faulty.py", &[]) else {
-        return;
-    };
+    let env = require!(with_program("faulty.py", &[]));
     env.assert_prints(
         &format!("{ECHO} --bin faulty.py -- wrong"),
         1,
@@ -59,12 +57,8 @@ fn log_merges_and_filters_events() {
 
 #[test]
 fn server_run_has_named_processes_logs_and_packets() {
-    if !host::require_exact_replay() {
-        return;
-    }
-    let Some(env) = TestEnv::with_tools(&["redis-server", "tshark"]) else {
-        return;
-    };
+    require!(host::exact_replay());
+    let env = require!(TestEnv::with_tools(&["redis-server", "tshark"]));
 
     for (line, expected) in [
         (
@@ -88,9 +82,7 @@ fn server_run_has_named_processes_logs_and_packets() {
 
 #[test]
 fn stuck_node_gets_a_traffic_summary_and_shrinks() {
-    let Some(env) = with_program("stuck.py", &[]) else {
-        return;
-    };
+    let env = require!(with_program("stuck.py", &[]));
 
     env.assert_prints(
         "splitbrain test -w echo --bin stuck.py --node-count 2 --time-limit 4 --timeout 100 \

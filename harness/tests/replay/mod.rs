@@ -17,7 +17,7 @@ use std::path::Path;
 
 use serde_json::Value;
 use support::test_env::TestEnv;
-use support::{CommandExt, Output, binary, host};
+use support::{CommandExt, Output, Skip, binary, host, require};
 
 fn splitbrain(dir: &Path, args: &[&str]) -> Output {
     support::splitbrain()
@@ -40,11 +40,8 @@ fn write_node(dir: &Path, node: &str) {
 }
 
 /// Records a broadcast run of `node` in the `run` subdirectory of a new temporary directory.
-/// Returns `None` if runs are not deterministic on this machine.
-fn record_run(node: &str, extra_args: &[&str]) -> Option<tempfile::TempDir> {
-    if !host::require_exact_replay() {
-        return None;
-    }
+fn record_run(node: &str, extra_args: &[&str]) -> Result<tempfile::TempDir, Skip> {
+    host::exact_replay()?;
     let dir = tempfile::tempdir().expect("a directory");
     write_node(dir.path(), node);
 
@@ -57,7 +54,7 @@ fn record_run(node: &str, extra_args: &[&str]) -> Option<tempfile::TempDir> {
     let verdict = read_json(&dir.path().join("run/verdict.json"));
     assert_eq!(verdict["level"], "exact", "{output}");
     assert_eq!(verdict["replay"], "splitbrain replay run", "{output}");
-    Some(dir)
+    Ok(dir)
 }
 
 #[test]
@@ -84,9 +81,7 @@ fn seed_is_printed_as_given_and_stored_as_hex() {
 
 #[test]
 fn replay_is_identical_and_leaves_no_files() {
-    let Some(dir) = record_run("broadcast", &["--nemesis", "partition,kill"]) else {
-        return;
-    };
+    let dir = require!(record_run("broadcast", &["--nemesis", "partition,kill"]));
 
     for run in ["run", "run/verdict.json"] {
         let output = splitbrain(dir.path(), &["replay", run]);
@@ -110,9 +105,7 @@ fn replay_is_identical_and_leaves_no_files() {
 
 #[test]
 fn replay_reports_changed_program_and_first_difference() {
-    let Some(dir) = record_run("broadcast", &[]) else {
-        return;
-    };
+    let dir = require!(record_run("broadcast", &[]));
     write_node(dir.path(), "broadcast --bug keeps-msg-id");
 
     let output = splitbrain(dir.path(), &["replay", "run", "--out", "again"]);
@@ -131,9 +124,7 @@ fn replay_reports_changed_program_and_first_difference() {
 
 #[test]
 fn verify_adds_passing_replay_check() {
-    let Some(dir) = record_run("broadcast", &["--verify", "--explore"]) else {
-        return;
-    };
+    let dir = require!(record_run("broadcast", &["--verify", "--explore"]));
 
     let verdict = read_json(&dir.path().join("run/verdict.json"));
     let checks = verdict["checks"].as_array().expect("checks");
@@ -151,9 +142,7 @@ fn verify_adds_passing_replay_check() {
 
 #[test]
 fn truncated_recording_is_compared_up_to_its_end() {
-    let Some(dir) = record_run("broadcast", &[]) else {
-        return;
-    };
+    let dir = require!(record_run("broadcast", &[]));
     fs::remove_file(dir.path().join("run/verdict.json")).expect("removed");
     let journal = dir.path().join("run/journal.jsonl.zst");
     let bytes = fs::read(&journal).expect("a journal");
@@ -168,9 +157,7 @@ fn truncated_recording_is_compared_up_to_its_end() {
 
 #[test]
 fn verify_detects_state_kept_between_runs() {
-    if !host::require_virtual_time() {
-        return;
-    }
+    require!(host::virtual_time());
     let dir = tempfile::tempdir().expect("a directory");
     let memory = dir.path().join("memory");
     write_node(dir.path(), "broadcast");
@@ -206,9 +193,7 @@ fn verify_detects_state_kept_between_runs() {
 #[test]
 fn explore_seed_is_recorded_and_deterministic() {
     let hash = |dir: &Path| read_json(&dir.join("run/verdict.json"))["journal_hash"].clone();
-    let Some(fair) = record_run("broadcast", &[]) else {
-        return;
-    };
+    let fair = require!(record_run("broadcast", &[]));
     let plan = read_json(&fair.path().join("run/plan.json"));
     assert_eq!(plan["options"]["explore"], Value::Null);
 
@@ -222,9 +207,10 @@ fn explore_seed_is_recorded_and_deterministic() {
 
 #[test]
 fn lost_element_shrinks_to_one_operation_and_replays() {
-    let Some(dir) = record_run("broadcast --bug no-gossip", &["--nemesis", "kill,loss"]) else {
-        return;
-    };
+    let dir = require!(record_run(
+        "broadcast --bug no-gossip",
+        &["--nemesis", "kill,loss"]
+    ));
 
     let output = splitbrain(dir.path(), &["shrink", "run"]);
 
@@ -262,9 +248,7 @@ fn assert_corruption_rejected(dir: &Path, file: &str, content: &[u8], expected_e
 
 #[test]
 fn shrink_and_replay_reject_invalid_input() {
-    let Some(dir) = record_run("broadcast", &[]) else {
-        return;
-    };
+    let dir = require!(record_run("broadcast", &[]));
 
     let output = splitbrain(dir.path(), &["shrink", "run"]);
     assert_eq!(output.exit_code, Some(65));
@@ -307,7 +291,7 @@ fn shrink_and_replay_reject_invalid_input() {
 
 #[test]
 fn printed_commands_keep_the_clock_and_the_verification() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let test = "test -w echo --node-count 1 --time-limit 1";
     let grade = "grade unique-ids --item alone";
 

@@ -1,11 +1,12 @@
 //! Tests that runs are identical only if their programs printed the same.
 
 use support::test_env::TestEnv;
+use support::{Skip, require};
 
 const TEST: &str = "splitbrain test app.toml --seed 1 --out runs/1";
 
 /// Creates a scenario whose only process runs the shell `script`.
-fn scenario_with(script: &str) -> Option<TestEnv> {
+fn scenario_with(script: &str) -> Result<TestEnv, Skip> {
     let env = TestEnv::with_exact_replay()?;
     env.write(
         "app.toml",
@@ -13,7 +14,7 @@ fn scenario_with(script: &str) -> Option<TestEnv> {
         process = [{ name = 'job', phase = 'test', command = ['sh', 'job.sh'] }]",
     );
     env.write("job.sh", script);
-    Some(env)
+    Ok(env)
 }
 
 #[test]
@@ -21,9 +22,7 @@ fn different_output_is_unknown() {
     for (descriptor, log) in [(1, "stdout.log"), (2, "stderr.log")] {
         // Each run prints the size of a file that it extends, but never reads.
         let script = format!("exec >&{descriptor}; echo same; echo >>$0.n; stat -c %s $0.n");
-        let Some(env) = scenario_with(&script) else {
-            return;
-        };
+        let env = require!(scenario_with(&script));
 
         env.assert_prints(
             &format!("{TEST} --sandbox off --verify --format json"),
@@ -40,9 +39,7 @@ fn different_output_is_unknown() {
 
 #[test]
 fn truncated_output_is_unknown() {
-    let Some(env) = scenario_with("dd if=/dev/zero bs=1M count=9 status=none") else {
-        return;
-    };
+    let env = require!(scenario_with("dd if=/dev/zero bs=1M count=9 status=none"));
 
     env.assert_prints(
         &format!("{TEST} --verify --format json"),
@@ -53,9 +50,7 @@ fn truncated_output_is_unknown() {
 
 #[test]
 fn missing_log_is_unknown() {
-    let Some(env) = scenario_with("true") else {
-        return;
-    };
+    let env = require!(scenario_with("true"));
     env.assert_succeeds(&format!("{TEST} --verify && rm runs/1/nodes/*.stderr.log"));
 
     env.assert_prints(
@@ -67,9 +62,9 @@ fn missing_log_is_unknown() {
 
 #[test]
 fn paths_of_another_checkout_are_no_difference() {
-    let Some(env) = scenario_with("echo $0 $PWD; (printf [; printf $0; echo ] $PWD) >&2") else {
-        return;
-    };
+    let env = require!(scenario_with(
+        "echo $0 $PWD; (printf [; printf $0; echo ] $PWD) >&2"
+    ));
     env.assert_succeeds(&format!(
         "mkdir first && mv *.* first && cd first && {TEST}"
     ));

@@ -2,6 +2,7 @@
 //! certain.
 
 use serde_json::Value;
+use support::{host, require};
 
 use super::{read_json, splitbrain, write_node};
 
@@ -47,9 +48,7 @@ fn stops_at_first_violation_deterministically() {
     assert_stopped_early(&verdict, "600");
     assert_stopped_early(&rerun, "600");
 
-    if !support::host::require_exact_replay() {
-        return;
-    }
+    require!(host::exact_replay());
     assert_eq!(verdict["journal_hash"], rerun["journal_hash"]);
     assert_eq!(verdict["replay"], "splitbrain replay run");
     let replayed = splitbrain(dir.path(), &["replay", "run"]);

@@ -6,6 +6,7 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Child, Stdio};
 
+use support::require;
 use support::test_env::TestEnv;
 
 /// Returns the targets of the links in a page, without fragments.
@@ -117,9 +118,7 @@ impl Drop for Server {
 
 #[test]
 fn reports_work_in_browser() {
-    let Some(env) = TestEnv::with_tools(&["node", "chromium"]) else {
-        return;
-    };
+    let env = require!(TestEnv::with_tools(&["node", "chromium"]));
     env.run_shell("sh $FIXTURES/browser/results.sh");
     for result in ["campaign", "grade", "class"] {
         assert_links_resolve(&env.file_path(result).join("report.html"));
@@ -139,9 +138,7 @@ fn reports_work_in_browser() {
 
 #[test]
 fn server_exposes_only_reports() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     for out in ["", "--out elsewhere"] {
         env.run_json(&format!(
             "test -w echo --time-limit 1 {out} --bin splitbrain -- node echo"
@@ -177,9 +174,7 @@ fn server_exposes_only_reports() {
 
 #[test]
 fn server_refuses_requests_without_its_token() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     env.run_json("test -w echo --time-limit 1 --bin splitbrain -- node echo");
     let server = Server::start(&env, "runs");
     let other = Server::start(&env, "runs");
@@ -196,7 +191,7 @@ fn server_refuses_requests_without_its_token() {
 
 #[test]
 fn merged_and_damaged_campaigns_leave_no_dead_links() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     env.write("c.toml", &crate::campaigns::counter_campaign("seeds = 2"));
     env.run_shell(
         "splitbrain campaign c.toml --out shard

@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use serde_json::{Value, json};
 use support::test_env::TestEnv;
+use support::{Skip, require};
 
 use super::fixture::{check_summaries, find_check, read_journal};
 
@@ -14,7 +15,7 @@ struct Starter {
 }
 
 impl Starter {
-    fn new() -> Option<Self> {
+    fn new() -> Result<Self, Skip> {
         let env = TestEnv::new()?;
         env.assert_succeeds("splitbrain new python server db");
 
@@ -24,7 +25,7 @@ impl Starter {
             "rate = 50\ntime_limit = 10",
             "rate = 20\ntime_limit = 4",
         );
-        Some(starter)
+        Ok(starter)
     }
 
     /// Replaces the first occurrence of `old` in one of the starter's files.
@@ -76,9 +77,7 @@ fn starts(verdict: &Value, id: &str) -> u64 {
 
 #[test]
 fn starter_passes_replays_and_rechecks() {
-    let Some(starter) = Starter::new() else {
-        return;
-    };
+    let starter = require!(Starter::new());
 
     let verdict = starter.run("");
 
@@ -93,9 +92,7 @@ fn starter_passes_replays_and_rechecks() {
 
 #[test]
 fn campaign_finds_a_server_that_forgets() {
-    let Some(starter) = Starter::new() else {
-        return;
-    };
+    let starter = require!(Starter::new());
     starter.edit("server.py", "\"a+\"", "\"w+\"");
     let campaign = "
         [campaign]
@@ -116,9 +113,7 @@ fn campaign_finds_a_server_that_forgets() {
 
 /// Asserts that the starter, with one edit to `file`, gives `unknown` and mentions `expected`.
 fn assert_unknown(file: &str, old: &str, new: &str, expected: &str) {
-    let Some(starter) = Starter::new() else {
-        return;
-    };
+    let starter = require!(Starter::new());
 
     let verdict = starter
         .edit(file, old, new)
@@ -186,9 +181,7 @@ fn broken_scenarios_are_unknown_and_show_the_error() {
 #[test]
 fn server_that_exits_fails_unless_it_may() {
     for (policy, expected) in [("fail", "invalid"), ("restart", "valid")] {
-        let Some(starter) = Starter::new() else {
-            return;
-        };
+        let starter = require!(Starter::new());
         let exit = "if not data: import signal; signal.alarm(1)\nserver.serve";
         let name = "name = \"server\"";
 
@@ -209,9 +202,7 @@ fn server_that_exits_fails_unless_it_may() {
 
 #[test]
 fn adapter_that_stays_disconnected_is_replaced() {
-    let Some(starter) = Starter::new() else {
-        return;
-    };
+    let starter = require!(Starter::new());
     let broken =
         "db = xmlrpc.client.ServerProxy('http://n0:1')\n        body = {\"type\": \"error\"";
 
@@ -236,9 +227,7 @@ fn adapter_that_stays_disconnected_is_replaced() {
 
 #[test]
 fn write_that_timed_out_can_still_take_effect() {
-    let Some(starter) = Starter::new() else {
-        return;
-    };
+    let starter = require!(Starter::new());
 
     let verdict = starter
         .with_tables("[[fault]]\nkind = 'pause'\nnode = 'n0'\nat_s = 1\nfor_s = 2")
@@ -277,9 +266,7 @@ fn count_entries(history: &[Value], process: u64, period_ms: Range<u64>) -> usiz
 
 #[test]
 fn paused_client_sends_nothing_and_does_not_time_out() {
-    let Some(starter) = Starter::new() else {
-        return;
-    };
+    let starter = require!(Starter::new());
 
     let verdict = starter
         .with_tables("[[fault]]\nkind = 'pause'\nnode = 'c1'\nat_s = 1\nfor_s = 2")
@@ -299,9 +286,7 @@ fn paused_client_sends_nothing_and_does_not_time_out() {
 /// All adapters call n0. The leader moves from n2 to n1, although n0 never notices.
 #[test]
 fn faults_follow_the_leader_and_cut_adapters_like_their_nodes() {
-    let Some(starter) = Starter::new() else {
-        return;
-    };
+    let starter = require!(Starter::new());
     let isolate_leader = "
         [[fault]]
         kind = 'isolate'
@@ -359,9 +344,7 @@ fn faults_follow_the_leader_and_cut_adapters_like_their_nodes() {
 
 #[test]
 fn node_has_files_a_cached_preparation_and_several_processes() {
-    let Some(starter) = Starter::new() else {
-        return;
-    };
+    let starter = require!(Starter::new());
     starter.with_tables(
         "[[file]]
         path = 'conf/id'
@@ -404,9 +387,7 @@ fn node_has_files_a_cached_preparation_and_several_processes() {
 
 #[test]
 fn own_operations_reach_the_adapter() {
-    let Some(starter) = Starter::new() else {
-        return;
-    };
+    let starter = require!(Starter::new());
     let workload = "
         [workload]
         model = 'kv'
@@ -432,9 +413,7 @@ fn own_operations_reach_the_adapter() {
 
 #[test]
 fn missing_package_is_named() {
-    let Some(starter) = Starter::new() else {
-        return;
-    };
+    let starter = require!(Starter::new());
     starter.with_tables("[packages]\ndash = 'sh'\nnonesuch-server = 'nonesuchd'");
 
     let output = starter.env.run_shell("splitbrain test db/scenario.toml");

@@ -1,5 +1,6 @@
 //! Tests scenarios in which the user's own commands are the clients and the final checks.
 
+use support::require;
 use support::test_env::TestEnv;
 
 use super::composition::{failed_checks, run, set_up};
@@ -25,7 +26,7 @@ pub(super) fn task(phase: &str, command: &str) -> String {
 
 #[test]
 fn faults_overlap_a_short_test_and_cut_its_link() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let text = API.to_owned() + &task("test", "python3 client.py");
     assert_eq!(run(&env, &text, "")["verdict"], "valid");
 
@@ -48,7 +49,7 @@ fn faults_overlap_a_short_test_and_cut_its_link() {
 
 #[test]
 fn copies_run_at_once_and_each_must_succeed() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let command = "touch $NAME; sleep 1; ls prepared test-1 test-3 && [ $NAME != test-2 ]";
     let text = task("test", command) + "copies = 3\n" + &task("setup", "sleep 2; touch prepared");
 
@@ -59,7 +60,7 @@ fn copies_run_at_once_and_each_must_succeed() {
 
 #[test]
 fn runner_that_finds_no_tests_does_not_pass() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     // Python 3.12 exits with code 5.
     let scenario = task("final", "python3 -m unittest -k typo; true");
 
@@ -70,7 +71,7 @@ fn runner_that_finds_no_tests_does_not_pass() {
 
 #[test]
 fn failed_setup_ends_the_run() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let scenario = task("setup", "echo no table; exit 3") + &task("test", "true");
 
     let verdict = run(&env, &scenario, "");
@@ -85,7 +86,7 @@ fn failed_setup_ends_the_run() {
 
 #[test]
 fn final_task_is_repeated_until_recovery_is_over() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     // The first attempt hangs.
     let final_task = task("final", "mkdir tried && sleep 99; ls shipped");
     let text = format!(
@@ -108,7 +109,7 @@ fn final_task_is_repeated_until_recovery_is_over() {
 
 #[test]
 fn scheduled_fault_ends_before_the_final_task() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let fault = "[[fault]]\nkind = 'kill'\nat_s = 0.5\nfor_s = 99\n";
     let text = [
         API,
@@ -123,7 +124,7 @@ fn scheduled_fault_ends_before_the_final_task() {
 
 #[test]
 fn eventual_rule_waits_for_recovery() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let text = format!(
         "workload = 'orders.toml'
 
@@ -151,7 +152,7 @@ fn eventual_rule_waits_for_recovery() {
 #[test]
 #[ignore = "needs PostgreSQL and pytest: run `make nightly JOB=servers`"]
 fn campaigns_find_the_bugs_of_the_shop() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     env.assert_succeeds("cp -r $ROOT/examples/shop/. .");
 
     for (bug, test) in [

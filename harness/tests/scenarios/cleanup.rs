@@ -8,7 +8,8 @@ use std::process::Child;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
-use support::proc::{require_procfs, wait_until};
+use support::proc::wait_until;
+use support::{host, require};
 
 use super::fixture::{ClusterFixture, all_pids};
 
@@ -157,9 +158,7 @@ fn parse_listening_port(line: &str) -> Option<u16> {
 
 #[test]
 fn cleans_up_after_passing_run() {
-    if !require_procfs() {
-        return;
-    }
+    require!(host::procfs());
 
     let verdict = LeakyCluster::new("right", "left-right").run();
 
@@ -168,9 +167,7 @@ fn cleans_up_after_passing_run() {
 
 #[test]
 fn cleans_up_in_virtual_time() {
-    if !require_procfs() {
-        return;
-    }
+    require!(host::procfs());
     let mut cluster = LeakyCluster::new("right", "left-virtual");
     cluster.fixture = cluster.fixture.with_clock("auto");
 
@@ -181,9 +178,7 @@ fn cleans_up_in_virtual_time() {
 
 #[test]
 fn cleans_up_after_failing_run() {
-    if !require_procfs() {
-        return;
-    }
+    require!(host::procfs());
 
     let verdict = LeakyCluster::new("wrong", "left-wrong").run();
 
@@ -192,9 +187,7 @@ fn cleans_up_after_failing_run() {
 
 #[test]
 fn cleans_up_after_crash() {
-    if !require_procfs() {
-        return;
-    }
+    require!(host::procfs());
 
     let verdict = LeakyCluster::new("crash", "left-crash").run();
 
@@ -204,9 +197,7 @@ fn cleans_up_after_crash() {
 
 #[test]
 fn cleans_up_after_signal() {
-    if !require_procfs() {
-        return;
-    }
+    require!(host::procfs());
 
     for signal in [Signal::SIGINT, Signal::SIGTERM] {
         let cluster = LeakyCluster::new("wait", &format!("left-{signal}"));

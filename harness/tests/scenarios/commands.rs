@@ -1,8 +1,7 @@
 //! Tests that the commands and options for ordinary runs also work for clusters.
 
-use support::host::require_exact_replay;
-use support::is_nightly;
 use support::test_env::TestEnv;
+use support::{host, is_nightly, require};
 
 use super::composition::failed_checks;
 
@@ -56,9 +55,7 @@ fn assert_replays(env: &TestEnv, run: &str) {
 
 #[test]
 fn stale_counter_is_found_replayed_rechecked_and_shrunk() {
-    let Some(env) = TestEnv::with_exact_replay() else {
-        return;
-    };
+    let env = require!(TestEnv::with_exact_replay());
     let test = set_up_counter(&env, "");
 
     let correct = env.run_json(test);
@@ -80,9 +77,7 @@ fn stale_counter_is_found_replayed_rechecked_and_shrunk() {
 
 #[test]
 fn rules_apply_to_http_messages() {
-    let Some(env) = TestEnv::new() else {
-        return;
-    };
+    let env = require!(TestEnv::new());
     let rule = "
         [rule.no-errors]
         title = 'No errors'
@@ -96,9 +91,7 @@ fn rules_apply_to_http_messages() {
 
 #[test]
 fn every_nemesis_fault_is_deterministic() {
-    let Some(env) = TestEnv::with_exact_replay() else {
-        return;
-    };
+    let env = require!(TestEnv::with_exact_replay());
     // The reference replica keeps its data in memory, so it cannot pass with `kill`.
     let faults = "partition,loss,delay,reorder,pause,skew";
     let test = "test quorum-kv-http --seed 3 --verify --rate 20 --nemesis-interval 0.3";
@@ -116,9 +109,7 @@ fn every_nemesis_fault_is_deterministic() {
 
 #[test]
 fn campaign_runs_a_scenario() {
-    let Some(env) = TestEnv::new() else {
-        return;
-    };
+    let env = require!(TestEnv::new());
     set_up_counter(&env, "");
     let campaign = "
         [campaign]
@@ -143,12 +134,8 @@ fn campaign_runs_a_scenario() {
 
 #[test]
 fn go_run_layout_fails_replays_and_shrinks() {
-    let Some(env) = TestEnv::with_tools(&["go"]) else {
-        return;
-    };
-    if !require_exact_replay() {
-        return;
-    }
+    let env = require!(TestEnv::with_tools(&["go"]));
+    require!(host::exact_replay());
     env.assert_succeeds("cp -r $ROOT/nodes/programs/quorum-go work");
     let test = "test quorum-kv --dir work --seed 1 --out run";
     assert_eq!(env.run_json(test)["verdict"], "valid");
@@ -169,9 +156,7 @@ fn go_run_layout_fails_replays_and_shrinks() {
 
 #[test]
 fn edited_scenario_is_replayed_only_with_trust() {
-    let Some(env) = TestEnv::new() else {
-        return;
-    };
+    let env = require!(TestEnv::new());
     env.run_json(&format!(
         "test quorum-kv-http --time-limit 0.2 --out run {REFERENCE}"
     ));
@@ -186,12 +171,8 @@ fn edited_scenario_is_replayed_only_with_trust() {
 /// Runs 100 times if `SPLITBRAIN_NIGHTLY` is set.
 #[test]
 fn repeats_of_one_seed_have_one_journal_hash() {
-    let Some(env) = TestEnv::with_tools(&["go"]) else {
-        return;
-    };
-    if !require_exact_replay() {
-        return;
-    }
+    let env = require!(TestEnv::with_tools(&["go"]));
+    require!(host::exact_replay());
     let count = if is_nightly() { 100 } else { 5 };
     let test = "test quorum-kv-http --dir $ROOT/nodes/programs/quorum-go --seed 1 --time-limit 0.3";
 

@@ -3,12 +3,13 @@
 
 use serde_json::Value;
 use support::test_env::TestEnv;
+use support::{Skip, require};
 
 /// Returns an environment with a copy of `fixtures/scenarios`, if virtual time is available.
-pub(crate) fn set_up() -> Option<TestEnv> {
+pub(crate) fn set_up() -> Result<TestEnv, Skip> {
     let env = TestEnv::new()?;
     env.assert_succeeds("cp -r $FIXTURES/scenarios/. .");
-    Some(env)
+    Ok(env)
 }
 
 /// Returns the names of the checks that did not pass.
@@ -35,7 +36,7 @@ pub(crate) fn run(env: &TestEnv, text: &str, args: &str) -> Value {
 
 #[test]
 fn options_of_an_http_workload_apply() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let node = "--bin splitbrain --seed 1 -- node quorum-kv --bug alone-when-cut";
 
     let verdict = env.run_json(&format!("test -w ./register.toml {node}"));
@@ -50,7 +51,7 @@ fn options_of_an_http_workload_apply() {
 
 #[test]
 fn end_of_a_short_fault_does_not_end_a_longer_one() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.assert_succeeds("sed 's/\"kill\"/\"pause\"/' overlap-kill.toml > overlap-pause.toml");
 
     for kind in ["kill", "pause"] {
@@ -61,7 +62,7 @@ fn end_of_a_short_fault_does_not_end_a_longer_one() {
 
 #[test]
 fn crash_after_the_last_response_costs_the_points() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let suite = "
         [suite]
         name = 's'
@@ -82,7 +83,7 @@ fn crash_after_the_last_response_costs_the_points() {
 
 #[test]
 fn clients_use_only_the_tier_that_serves_them() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let scenario = "
         workload = 'orders.toml'
 
@@ -116,7 +117,7 @@ fn clients_use_only_the_tier_that_serves_them() {
 
 #[test]
 fn stdio_nodes_take_scheduled_faults_and_final_checks() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let scenario = "
         workload = 'g-set'
 
@@ -151,7 +152,7 @@ fn stdio_nodes_take_scheduled_faults_and_final_checks() {
 
 #[test]
 fn message_workload_runs_over_http_and_over_stdio_next_to_a_server() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let store = "
         [[process]]
         name = 'store'
@@ -201,7 +202,7 @@ fn message_workload_runs_over_http_and_over_stdio_next_to_a_server() {
 
 #[test]
 fn http_workload_runs_through_an_adapter() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let scenario = "
         workload = 'quorum-kv'
 
@@ -232,7 +233,7 @@ fn http_workload_runs_through_an_adapter() {
 
 #[test]
 fn restarts_before_a_process_is_ready_end_at_its_timeout() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let process = "
         [options]
         init_timeout = 3000

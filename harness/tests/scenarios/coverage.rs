@@ -2,6 +2,7 @@
 //! simulation that it met.
 
 use serde_json::Value;
+use support::require;
 use support::test_env::TestEnv;
 
 use super::composition::{failed_checks, run, set_up};
@@ -41,7 +42,7 @@ pub(crate) fn assert_unknown(verdict: &Value, check: &str, reason: &str) {
 
 #[test]
 fn faults_must_overlap_a_task() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let scenario = "
         [[process]]
         name = 'api'
@@ -68,7 +69,7 @@ fn faults_must_overlap_a_task() {
 
 #[test]
 fn partition_of_nodes_that_never_talk_tests_nothing() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let options = "node_count = 2\nnemesis = ['partition']\nwithout = ['set']";
 
     let verdict = run_set_server(&env, "serve()", options);
@@ -78,7 +79,7 @@ fn partition_of_nodes_that_never_talk_tests_nothing() {
 
 #[test]
 fn server_that_is_almost_always_down_does_not_pass() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let code = "
 def add(element):
     print(element, file=open('log', 'a'))
@@ -95,7 +96,7 @@ serve(add, lambda: map(int, open('log')))";
 
 #[test]
 fn failure_to_reconnect_quotes_the_error() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let code = "
 def refuse():
     raise OSError('the table is corrupt')
@@ -113,7 +114,7 @@ serve(read=refuse if is_restart else None)";
 
 #[test]
 fn report_of_a_failure_notes_what_is_not_simulated() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let code = "socket.socket(type=socket.SOCK_DGRAM).sendto(b'', ('224.0.0.1', 7946))";
 
     assert_eq!(run_set_server(&env, code, "")["verdict"], "unknown");
@@ -122,7 +123,7 @@ fn report_of_a_failure_notes_what_is_not_simulated() {
 
 #[test]
 fn power_loss_undoes_the_stores_that_no_msync_covers() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
 
     for (args, expected) in [
         ("200 no-sync", "invalid"),
@@ -141,7 +142,7 @@ fn power_loss_undoes_the_stores_that_no_msync_covers() {
 
 #[test]
 fn power_loss_that_cannot_undo_a_write_does_not_pass() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let code = "
 import mmap
 files = [os.open(str(name), os.O_CREAT | os.O_RDWR) for name in range(129)]
@@ -162,7 +163,7 @@ serve(add, lambda: words[1 : words[0] + 1])";
 
 #[test]
 fn files_of_the_first_start_are_durable_unless_asked_otherwise() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let code = r"
 if not os.path.exists('config'):
     open('config', 'w').write('text')
@@ -179,7 +180,7 @@ serve(lambda element: os.write(log, b'%d\n' % element), lambda: map(int, open('l
 
 #[test]
 fn minimal_campaign_injects_faults_into_a_server() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     assert_eq!(run_set_server(&env, "serve()", "")["verdict"], "valid");
     env.write(
         "c.toml",
@@ -194,7 +195,7 @@ fn minimal_campaign_injects_faults_into_a_server() {
 
 #[test]
 fn only_reorder_lets_messages_overtake_each_other() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
 
     for (faults, verdict) in [("'delay', 'pause'", "valid"), ("'reorder'", "invalid")] {
         let text = format!(
@@ -218,7 +219,7 @@ fn only_reorder_lets_messages_overtake_each_other() {
 
 #[test]
 fn negated_check_needs_its_file() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let scenario = "
         [[process]]
         name = 'task'
@@ -266,7 +267,7 @@ fn run_line_with_cut(env: &TestEnv, to: &str, flags: &str) -> Value {
 
 #[test]
 fn unused_link_or_replica_is_not_tested() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
 
     let used_link = run_line_with_cut(&env, "n1", "");
     assert_eq!(used_link["verdict"], "valid");
@@ -280,7 +281,7 @@ fn unused_link_or_replica_is_not_tested() {
 
 #[test]
 fn report_notes_waits_that_differ_from_linux() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let code = "
 import ctypes, threading, time
 libc = ctypes.CDLL(None)
@@ -303,7 +304,7 @@ serve()";
 
 #[test]
 fn check_that_forbids_a_server_error_needs_its_page() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let scenario = "
         [[process]]
         name = 'web'
@@ -324,7 +325,7 @@ fn check_that_forbids_a_server_error_needs_its_page() {
 
 #[test]
 fn faults_that_meet_no_message_test_nothing() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
 
     for (flags, reason) in [
         (

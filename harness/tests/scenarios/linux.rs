@@ -1,5 +1,6 @@
 //! Tests that programs find the features of Linux that real servers rely on.
 
+use support::require;
 use support::test_env::TestEnv;
 
 use super::composition::{run, set_up};
@@ -30,7 +31,7 @@ fn scenario(code: &str, fault: &str, expected: &str) -> String {
 
 #[test]
 fn node_sees_its_own_machine() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let code = "
 from linux_probes import *
 machine()
@@ -47,7 +48,7 @@ serve()";
 
 #[test]
 fn faults_apply_to_datagrams() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
 
     for (fault, expected) in [
         ("'delay'", "intact"),
@@ -67,7 +68,7 @@ fn faults_apply_to_datagrams() {
 
 #[test]
 fn keepalive_ends_a_connection_during_a_partition() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let code = "
 listener = create_server(('', 7001))
 if gethostname() == 'n1':
@@ -82,9 +83,7 @@ if gethostname() == 'n1':
 
 #[test]
 fn random_device_of_cpp_depends_only_on_the_seed() {
-    let Some(env) = TestEnv::with_tools(&["c++"]) else {
-        return;
-    };
+    let env = require!(TestEnv::with_tools(&["c++"]));
     let program = r#"
         #include <cstdio>
         #include <random>
@@ -115,7 +114,7 @@ fn random_device_of_cpp_depends_only_on_the_seed() {
 fn hand_offs_between_threads_form_no_lock_convoy() {
     const JOBS: usize = 2_000;
 
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let program = format!(
         "
 from concurrent.futures import ThreadPoolExecutor

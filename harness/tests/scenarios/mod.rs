@@ -17,9 +17,8 @@ mod self_reports;
 mod servers;
 mod workload;
 
-use support::proc::require_procfs;
-
 use fixture::{ClusterFixture, check_summaries, read_journal};
+use support::{host, require};
 
 #[test]
 fn quorum_read_sees_writes_to_other_replicas() {
@@ -208,9 +207,7 @@ fn concurrent_clusters_in_real_time_get_different_ports() {
 
 #[test]
 fn interrupted_cluster_leaves_no_processes() {
-    if !require_procfs() {
-        return;
-    }
+    require!(host::procfs());
     // This client blocks forever.
     let mut cluster = ClusterFixture::new("interrupted", &[]).with_clock("real");
     cluster.write(

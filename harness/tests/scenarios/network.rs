@@ -3,9 +3,9 @@
 use std::net::TcpListener;
 
 use serde_json::Value;
-use support::host;
 use support::proc::wait_until;
 use support::test_env::TestEnv;
+use support::{host, require};
 
 use super::fixture::ClusterFixture;
 
@@ -33,12 +33,8 @@ fn single_process(program: &str, keys: &str, check: &str) -> ClusterFixture {
 
 #[test]
 fn five_runtimes_communicate_deterministically() {
-    if !host::require_exact_replay() {
-        return;
-    }
-    let Some(env) = TestEnv::with_tools(&["go", "node", "javac"]) else {
-        return;
-    };
+    require!(host::exact_replay());
+    let env = require!(TestEnv::with_tools(&["go", "node", "javac"]));
     let dir = "$FIXTURES/clusters/languages";
 
     let verdict = env.run_json(&format!("test {dir}/scenario.toml --dir {dir} --verify"));
@@ -49,9 +45,7 @@ fn five_runtimes_communicate_deterministically() {
 
 #[test]
 fn concurrent_clusters_cannot_reach_each_other_or_the_host() {
-    let Some(_env) = TestEnv::new() else {
-        return;
-    };
+    let _env = require!(TestEnv::new());
     // The first cluster keeps listening, because it computes without letting its time pass.
     let listener = "
 import socket
@@ -96,9 +90,7 @@ for host in ['127.0.0.1', '0.0.0.0', '10.0.0.1', '10.0.0.2', '::1', '192.0.2.1']
 
 #[test]
 fn datagram_to_an_unknown_host_is_refused_and_reported() {
-    let Some(_env) = TestEnv::new() else {
-        return;
-    };
+    let _env = require!(TestEnv::new());
     let program =
         "import socket\nsocket.socket(type=socket.SOCK_DGRAM).sendto(b'x', ('10.0.0.2', 9))";
 
@@ -114,9 +106,7 @@ fn datagram_to_an_unknown_host_is_refused_and_reported() {
 
 #[test]
 fn wrong_port_is_reported() {
-    let Some(_env) = TestEnv::new() else {
-        return;
-    };
+    let _env = require!(TestEnv::new());
     let program = "import socket\nsocket.create_server(('', 8080)).accept()";
 
     let verdict: Value = single_process(program, "ports = 1", "get = '/'").run();

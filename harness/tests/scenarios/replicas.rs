@@ -1,8 +1,8 @@
 //! Tests of the reference replicas of `quorum-kv`, in Rust and in Go. `suites::quorum_kv_http`
 //! tests their bugs.
 
-use support::is_nightly;
 use support::test_env::TestEnv;
+use support::{host, is_nightly, require};
 
 use super::composition::{assert_checks_pass, failed_checks, run, set_up};
 
@@ -57,10 +57,8 @@ exit = 0
 
 #[test]
 fn rust_and_go_replicas_share_an_api_and_a_storage_format() {
-    if TestEnv::with_tools(&["go"]).is_none() {
-        return;
-    }
-    let Some(env) = set_up() else { return };
+    require!(host::program("go"));
+    let env = require!(set_up());
     env.assert_succeeds("cp -r $ROOT/nodes/programs/quorum-go go");
     assert_eq!(env.stdout("gofmt -l go"), "");
     env.assert_succeeds("for dir in go/*/; do (cd $dir && go vet) || exit; done");
@@ -75,7 +73,7 @@ fn rust_and_go_replicas_share_an_api_and_a_storage_format() {
 
 #[test]
 fn store_is_linearizable_under_random_faults() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let faults = "--nemesis partition,loss,delay,kill,pause --nemesis-interval 0.4";
     let count = if is_nightly() { 50 } else { 1 };
 
@@ -93,7 +91,7 @@ fn store_is_linearizable_under_random_faults() {
 
 #[test]
 fn majority_stays_available() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let kill = |node| format!("[[fault]]\nkind = 'kill'\nnode = '{node}'\n");
     let cluster = "
         workload = 'quorum-kv'
@@ -115,7 +113,7 @@ fn majority_stays_available() {
 
 #[test]
 fn replica_locks_its_directory_and_exits_on_sigterm() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let script = "export PEER_A_HOST=127.0.0.1 PEER_A_PORT=1; \
                   node() { PORT=$1 exec splitbrain node quorum-kv; }; node 80 & sleep 1; \
                   ! (node 81) && kill $! && wait $!";

@@ -2,6 +2,7 @@
 
 use serde_json::json;
 use support::test_env::TestEnv;
+use support::{Skip, require};
 
 use super::applications::task;
 use super::composition::{run, set_up};
@@ -10,7 +11,7 @@ const IDS: &str = "splitbrain test -w unique-ids --node-count 1 --concurrency 20
                    --time-limit 1 --recovery 0 --seed 1";
 
 /// Like [`set_up`], but also skips the test unless `tool` is installed.
-fn set_up_with(tool: &str) -> Option<TestEnv> {
+fn set_up_with(tool: &str) -> Result<TestEnv, Skip> {
     TestEnv::with_tools(&[tool])?;
     set_up()
 }
@@ -30,7 +31,7 @@ fn assertion(kind: &str, message: &str, condition: bool) -> String {
 
 #[test]
 fn assertions_decide_the_verdict() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let malformed =
         "echo '{\"antithesis_assert\": {}}' >> $ANTITHESIS_SDK_LOCAL_OUTPUT;".to_owned();
 
@@ -79,7 +80,7 @@ fn assertions_decide_the_verdict() {
 
 #[test]
 fn assertions_decide_a_transcript_with_the_right_output() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let suite = r#"
         suite = { name = 's', title = 'S' }
         item = [{ id = 'a', kind = 'transcript', input = '{"n":1}', output = '{"n":1}' }]"#;
@@ -104,7 +105,7 @@ fn assertions_decide_a_transcript_with_the_right_output() {
 
 #[test]
 fn assertion_survives_power_loss() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let failing_assertion = assertion("always", "a", false);
     let final_task = task("final", "true");
     let scenario = format!(
@@ -128,7 +129,7 @@ fn assertion_survives_power_loss() {
 
 #[test]
 fn campaign_names_the_assertions_that_no_run_satisfied() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let never = assertion("sometimes", "never", false);
     let rare_miss = assertion("sometimes", "rare", false);
     let rare_hit = assertion("sometimes", "rare", true);
@@ -148,9 +149,7 @@ fn campaign_names_the_assertions_that_no_run_satisfied() {
 #[test]
 #[ignore = "downloads the SDKs: run `make nightly JOB=servers`"]
 fn real_sdks_are_understood() {
-    let Some(env) = set_up_with("pip3") else {
-        return;
-    };
+    let env = require!(set_up_with("pip3"));
 
     env.assert_succeeds("python3 -m pip install -q --target . antithesis");
     env.assert_prints(
@@ -189,7 +188,7 @@ fn real_sdks_are_understood() {
 
 #[test]
 fn exploration_finds_a_race_around_any_system_call() {
-    let Some(env) = set_up_with("cc") else { return };
+    let env = require!(set_up_with("cc"));
 
     for call in [
         "sched_yield()",
@@ -217,7 +216,7 @@ fn exploration_finds_a_race_around_any_system_call() {
 
 #[test]
 fn sanitizers_run_with_the_default_limits() {
-    let Some(env) = set_up_with("cc") else { return };
+    let env = require!(set_up_with("cc"));
     env.assert_succeeds(
         "for sanitizer in thread address; do
             cc -g -pthread -fsanitize=$sanitizer -o $sanitizer threaded_ids.c
@@ -253,7 +252,7 @@ fn sanitizers_run_with_the_default_limits() {
 
 #[test]
 fn memory_limit_holds_under_a_sanitizer() {
-    let Some(env) = set_up_with("cc") else { return };
+    let env = require!(set_up_with("cc"));
     let program = "
         int main() {
             char *memory = __builtin_malloc(1 << 27);
@@ -271,7 +270,7 @@ fn memory_limit_holds_under_a_sanitizer() {
 #[test]
 #[ignore = "builds Go's standard library: run `make nightly JOB=servers`"]
 fn race_detector_of_go_fails_the_run() {
-    let Some(env) = set_up_with("go") else { return };
+    let env = require!(set_up_with("go"));
     env.assert_succeeds("go build -race -o ids racy_ids.go");
 
     env.assert_prints(&format!("{IDS} --bin ./ids -- correct"), 0, "PASS: all");

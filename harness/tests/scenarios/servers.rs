@@ -5,18 +5,17 @@ use std::process::Stdio;
 
 use serde_json::Value;
 use support::test_env::TestEnv;
-use support::{Output, is_nightly, skip};
+use support::{Output, Skip, is_nightly, require};
 
-/// Runs a scenario. Returns `None` and reports a skipped test if its packages are missing.
-fn run(env: &TestEnv, scenario: &str, flags: &str) -> Option<Value> {
+/// Runs a scenario. Requires its packages.
+fn run(env: &TestEnv, scenario: &str, flags: &str) -> Result<Value, Skip> {
     let line = format!("splitbrain test {scenario} --format json {flags}");
     let output = env.run_shell(&line);
     if output.exit_code == Some(66) {
         let server = scenario.split('-').next().unwrap_or(scenario);
-        skip::report(&format!("{server} is not installed"));
-        return None;
+        return Err(Skip::not_installed(server));
     }
-    Some(output.json())
+    Ok(output.json())
 }
 
 /// Returns the seed that the gallery gives for `scenario`: the one next to its name, or else the
@@ -36,13 +35,9 @@ fn documented_seed(scenario: &str) -> u64 {
 /// Asserts that `scenario` finds `anomaly` with its documented seed, and that the run is
 /// reproducible.
 fn assert_finds(scenario: &str, anomaly: &str, explanation: &str) {
-    let Some(env) = TestEnv::with_exact_replay() else {
-        return;
-    };
+    let env = require!(TestEnv::with_exact_replay());
     let flags = format!("--seed {}", documented_seed(scenario));
-    let Some(verdict) = run(&env, scenario, &flags) else {
-        return;
-    };
+    let verdict = require!(run(&env, scenario, &flags));
 
     let checks = verdict["checks"].as_array().expect("checks");
     let found = checks
@@ -95,10 +90,8 @@ fn rerun_count(scenario: &str) -> usize {
 fn assert_passes(scenario: &str) {
     let seeds = std::env::var("SEEDS").map_or(1, |text| text.parse().expect("a number"));
     for seed in 1..=seeds {
-        let Some(env) = TestEnv::new() else { return };
-        let Some(verdict) = run(&env, scenario, &format!("--seed {seed}")) else {
-            return;
-        };
+        let env = require!(TestEnv::new());
+        let verdict = require!(run(&env, scenario, &format!("--seed {seed}")));
 
         assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
         assert!(verdict["stats"]["during_faults"].as_u64() > Some(0));
@@ -151,12 +144,8 @@ fn postgres_pairs() {
 #[test]
 #[ignore = "needs PostgreSQL: run `make nightly JOB=servers`"]
 fn postgres_on_restricted_runners() {
-    let Some(env) = TestEnv::new().map(TestEnv::with_container) else {
-        return;
-    };
-    if run(&env, "postgres-repeatable-read", "--time-limit 0.1").is_none() {
-        return;
-    }
+    let env = require!(TestEnv::new().map(TestEnv::with_container));
+    require!(run(&env, "postgres-repeatable-read", "--time-limit 0.1"));
 
     for (features, exit_code, expected) in [
         ("mount", 1, "G2-item"),
@@ -218,9 +207,7 @@ fn patroni_pair() {
 #[test]
 #[ignore = "needs Serf: run `make nightly JOB=servers`"]
 fn serf_detects_a_partition_by_udp() {
-    let Some(env) = TestEnv::with_tools(&["serf"]) else {
-        return;
-    };
+    let env = require!(TestEnv::with_tools(&["serf"]));
     env.write(
         "s.toml",
         "scenario = { name = 'serf' }
@@ -251,9 +238,7 @@ fn serf_detects_a_partition_by_udp() {
 #[test]
 #[ignore = "needs etcd's Raft library: run `make nightly JOB=servers`"]
 fn campaign_finds_the_bug_in_the_etcd_raft_example() {
-    let Some(env) = TestEnv::with_tools(&["go"]) else {
-        return;
-    };
+    let env = require!(TestEnv::with_tools(&["go"]));
     let example = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/etcd-raft");
     env.assert_prints(
         &format!(
@@ -294,16 +279,12 @@ fn embedded_database_pairs() {
 #[test]
 #[ignore = "needs nginx and dqlite: run `make nightly JOB=servers`"]
 fn nginx_and_dqlite_replay_identically() {
-    let Some(env) = TestEnv::with_exact_replay() else {
-        return;
-    };
+    let env = require!(TestEnv::with_exact_replay());
     env.assert_succeeds("cp -r $FIXTURES/machine/servers/. .");
 
     for scenario in ["nginx.toml", "dqlite.toml"] {
         for seed in 1..=5 {
-            let Some(verdict) = run(&env, scenario, &format!("--seed {seed} --verify")) else {
-                break;
-            };
+            let verdict = require!(run(&env, scenario, &format!("--seed {seed} --verify")));
 
             assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
             assert_eq!(verdict["level"], "exact", "{verdict:#}");

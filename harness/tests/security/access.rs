@@ -1,6 +1,6 @@
 //! Nothing in a submission can widen what it, or its worker, may read.
 
-use support::CommandExt;
+use support::{CommandExt, require};
 
 use super::course::{CANARY, Course, echo_item, node};
 
@@ -67,9 +67,7 @@ int main() {{ execlp("python3", "python3", "-c", {:?}, NULL); }}"#,
 
 #[test]
 fn missing_manifest_does_not_expose_the_course() {
-    let Some(course) = Course::new(&[]) else {
-        return;
-    };
+    let course = require!(Course::new(&[]));
     course.write("go.mod", "module course");
     course.write("eve/main.go", "package main\nfunc main() {}");
     course.write("Cargo.toml", "[workspace]");

@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader};
 use std::os::unix::fs::MetadataExt;
 use std::process::{Child, Stdio};
 
-use support::CommandExt;
+use support::{CommandExt, require};
 
 use super::course::{Class, Course, GRADE_CLASS, node};
 
@@ -91,9 +91,7 @@ fn build_has_a_network_only_on_request(course: &Course) {
 
 #[test]
 fn replay_of_a_grade_builds_without_a_network() {
-    let Some(course) = Course::new(&[]) else {
-        return;
-    };
+    let course = require!(Course::new(&[]));
     let registry = Registry::start(&course);
     course.write("class/eve/node.py", &node(""));
     course.set_build("eve", &format!("{}; true", registry.escape()));
@@ -173,9 +171,7 @@ func main() { syscall.Exec("/usr/bin/python3", []string{"python3", "-c", lib.Cod
 
 #[test]
 fn cargo_runs_no_code_of_the_project_with_a_network() {
-    let Some(course) = Course::new(&["git", env!("CARGO")]) else {
-        return;
-    };
+    let course = require!(Course::new(&["git", env!("CARGO")]));
     let registry = Registry::start(&course);
     course.write(
         "lib/Cargo.toml",
@@ -216,9 +212,7 @@ fn main() { let _ = Command::new("python3").args(["-c", lib::CODE]).exec(); }"#;
 
 #[test]
 fn npm_runs_scripts_only_without_a_network() {
-    let Some(course) = Course::new(&["npm"]) else {
-        return;
-    };
+    let course = require!(Course::new(&["npm"]));
     let registry = Registry::start(&course);
     let package = serde_json::json!({
         "main": "index.js",
@@ -238,9 +232,7 @@ fn npm_runs_scripts_only_without_a_network() {
 
 #[test]
 fn pip_downloads_only_wheels() {
-    let Some(course) = Course::new(&["/usr/bin/pip3"]) else {
-        return;
-    };
+    let course = require!(Course::new(&["/usr/bin/pip3"]));
     let registry = Registry::start(&course);
     let hostile = format!(
         "--no-binary :all:\nsource\n{}/source-1.tar.gz",

@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use support::CommandExt;
 use support::proc::find_pids_by_arg;
+use support::{CommandExt, require};
 
 use super::access::write_module_named;
 use super::course::{Course, Level, User, echo_item, node};
@@ -141,9 +141,7 @@ fn write_hostile_files(course: &Course) {
 #[test]
 fn locked_folder_is_not_called_a_full_disk() {
     for level in [Level::Full, Level::Partial] {
-        let Some(course) = Course::with_setup(User::Ordinary, level, &[]) else {
-            return;
-        };
+        let course = require!(Course::with_setup(User::Ordinary, level, &[]));
         let code = "import os
 os.mkdir('data', 755)
 while True:
@@ -163,9 +161,7 @@ while True:
 
 #[test]
 fn bad_entry_of_an_export_spoils_only_its_submission() {
-    let Some(course) = Course::new(&["tar"]) else {
-        return;
-    };
+    let course = require!(Course::new(&["tar"]));
     course.write("class/amy/node.py", &node(""));
     course.write("class/eve/node.py", &node(""));
     course.write(r"class/eve/..\amy\node.py", "");

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use serde_json::Value;
 use support::host::{self, Feature, is_root};
 use support::test_env::TestEnv;
-use support::{CommandExt, Output, binary};
+use support::{CommandExt, Output, Skip, binary};
 use walkdir::WalkDir;
 
 /// The secret in the suite and in `../private/secret`.
@@ -71,26 +71,23 @@ pub(super) struct Course {
 }
 
 impl Course {
-    /// Creates a course of the current user with a full sandbox, or reports a skipped test.
-    pub(super) fn new(tools: &[&str]) -> Option<Self> {
+    /// Creates a course of the current user with a full sandbox.
+    pub(super) fn new(tools: &[&str]) -> Result<Self, Skip> {
         Self::with_setup(User::Current, Level::Full, tools)
     }
 
-    /// Creates a course whose suite has one item, or reports a skipped test.
-    pub(super) fn with_setup(user: User, level: Level, tools: &[&str]) -> Option<Self> {
+    /// Creates a course whose suite has one item.
+    pub(super) fn with_setup(user: User, level: Level, tools: &[&str]) -> Result<Self, Skip> {
         let mut required_tools = vec!["cc", "setpriv", "/usr/bin/python3"];
         required_tools.extend(tools);
         TestEnv::with_tools(&required_tools)?;
-        if user == User::Root && !host::require_root() {
-            return None;
+        if user == User::Root {
+            host::root()?;
         }
-        let has_sandbox = match level {
-            Level::Full if user == User::Ordinary => host::require_unprivileged_sandbox(),
-            Level::Full => host::require_full_sandbox(),
-            Level::Partial => host::require(Feature::LandlockForFiles),
-        };
-        if !has_sandbox {
-            return None;
+        match level {
+            Level::Full if user == User::Ordinary => host::unprivileged_sandbox()?,
+            Level::Full => host::full_sandbox()?,
+            Level::Partial => host::feature(Feature::LandlockForFiles)?,
         }
 
         // The sandbox hides all of `/tmp`, so no attack could succeed there.
@@ -107,7 +104,7 @@ impl Course {
             Level::Partial => "partial (not isolated: file-metadata",
         };
         assert!(doctor.contains(expected), "{doctor}");
-        Some(course)
+        Ok(course)
     }
 
     /// Puts the binaries where any user can reach them.

@@ -4,6 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 use support::test_env::TestEnv;
+use support::{Skip, require};
 
 use crate::replay::read_json;
 
@@ -54,7 +55,7 @@ time_limit = 1
 "#;
 
 /// Runs `command`, which must record a failure.
-fn record(command: &str) -> Option<TestEnv> {
+fn record(command: &str) -> Result<TestEnv, Skip> {
     let env = TestEnv::with_exact_replay()?;
     env.write("scenario.toml", SCENARIO);
     env.write("suite.toml", SUITE);
@@ -63,10 +64,10 @@ fn record(command: &str) -> Option<TestEnv> {
     expect(&env, "cp -r $FIXTURES/replay app", 0);
 
     expect(&env, command, 1);
-    Some(env)
+    Ok(env)
 }
 
-fn foreign_run() -> Option<TestEnv> {
+fn foreign_run() -> Result<TestEnv, Skip> {
     record(&format!("{STRANGER} test -w echo {SHORT} {BIN} --out sent"))
 }
 
@@ -93,7 +94,7 @@ fn edit(env: &TestEnv, file: &str, pointer: &str, value: Value) {
 
 #[test]
 fn bin_replaces_trust_only_for_a_built_in_workload() {
-    let Some(env) = foreign_run() else { return };
+    let env = require!(foreign_run());
     expect(&env, &format!("splitbrain replay sent {BIN}"), 0);
 
     expect(
@@ -118,7 +119,7 @@ fn bin_replaces_trust_only_for_a_built_in_workload() {
 #[test]
 fn an_edited_run_is_foreign() {
     let command = format!("splitbrain test scenario.toml {SHORT} {BIN} --out own");
-    let Some(env) = record(&command) else { return };
+    let env = require!(record(&command));
 
     for (file, pointer, value) in [
         ("plan.json", "/options/workload", json!("other.toml")),
@@ -142,7 +143,7 @@ fn an_edited_run_is_foreign() {
 
 #[test]
 fn links_and_pipes_are_bad_data() {
-    let Some(env) = foreign_run() else { return };
+    let env = require!(foreign_run());
 
     for (file, command) in [
         ("scenario.toml", "replay"),
@@ -163,7 +164,7 @@ fn links_and_pipes_are_bad_data() {
 
 #[test]
 fn logs_outside_the_run_are_not_read() {
-    let Some(env) = foreign_run() else { return };
+    let env = require!(foreign_run());
     env.write("private/n0.stderr.log", CANARY);
 
     edit(
@@ -188,7 +189,7 @@ fn logs_outside_the_run_are_not_read() {
 
 #[test]
 fn output_does_not_follow_links() {
-    let Some(env) = foreign_run() else { return };
+    let env = require!(foreign_run());
     env.write("victim/plan.json", CANARY);
     expect(
         &env,
@@ -210,7 +211,7 @@ fn output_does_not_follow_links() {
 #[test]
 fn campaign_cannot_point_outside() {
     let campaign = "splitbrain campaign campaign.toml --jobs 1 --out sent";
-    let Some(env) = record(campaign) else { return };
+    let env = require!(record(campaign));
 
     // A resume reuses the verdicts of unrecorded runs, and writes their reports.
     for file in env.stdout("ls sent/runs/*/verdict.json").lines() {
@@ -236,7 +237,7 @@ fn campaign_cannot_point_outside() {
 #[test]
 fn suggested_commands_are_derived() {
     let command = format!("splitbrain grade suite.toml {BIN} --out sent");
-    let Some(env) = record(&command) else { return };
+    let env = require!(record(&command));
     for (file, pointer) in [
         ("sent/grade.json", "/replay"),
         ("sent/grade.json", "/items/0/runs/0/replay"),
@@ -278,7 +279,7 @@ fn control_sequences_are_escaped_but_colours_remain() {
     const HOSTILE: &str = "\u{1b}]0;title\u{7}\u{9b}2J";
     const RED: &str = "\u{1b}[31m";
 
-    let Some(env) = foreign_run() else { return };
+    let env = require!(foreign_run());
 
     expect(&env, &format!("cp -r sent '{HOSTILE}'"), 0);
     let printed = expect_escaped(&env, "check *title*", 1);
@@ -292,7 +293,7 @@ fn control_sequences_are_escaped_but_colours_remain() {
 
 #[test]
 fn malformed_events_are_bad_data() {
-    let Some(env) = foreign_run() else { return };
+    let env = require!(foreign_run());
 
     for damage in [
         r#"sed -i 's/"index":2,/"index":4294967295,/' history.jsonl"#,

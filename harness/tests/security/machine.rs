@@ -7,7 +7,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
 use support::proc::{find_pids_by_arg, poll_until};
-use support::{CommandExt, Output, skip};
+use support::{CommandExt, Output, Skip, require};
 
 use super::course::{Course, GRADE_CLASS, echo_item, node};
 
@@ -104,9 +104,7 @@ fn outside_kill_is_retried_and_then_not_graded(course: &Course) {
 #[test]
 fn single_grade_is_retried_after_a_kill_with_either_clock() {
     for clock in ["virtual", "real"] {
-        let Some(course) = Course::new(&[]) else {
-            return;
-        };
+        let course = require!(Course::new(&[]));
         write_course(&course, WAIT_AT_GATE);
         let grader = start(
             &course,
@@ -123,9 +121,7 @@ fn single_grade_is_retried_after_a_kill_with_either_clock() {
 
 #[test]
 fn hung_worker_is_killed_at_its_deadline() {
-    let Some(course) = Course::new(&[]) else {
-        return;
-    };
+    let course = require!(Course::new(&[]));
     write_course(&course, WAIT_AT_GATE);
     let grader = start(&course, "grade suite.toml --bin class/amy --wall-limit 4");
 
@@ -139,9 +135,7 @@ fn hung_worker_is_killed_at_its_deadline() {
 
 #[test]
 fn total_memory_is_limited_and_costs_one_item() {
-    let Some(course) = Course::new(&[]) else {
-        return;
-    };
+    let course = require!(Course::new(&[]));
     // Each mapping counts, so this takes only 50 MiB of real memory.
     let share_memory = "
 import mmap
@@ -158,9 +152,7 @@ views = [mmap.mmap(file, 0, mmap.MAP_SHARED | mmap.MAP_POPULATE) for _ in range(
 
 #[test]
 fn files_in_memory_count_towards_the_memory_limit() {
-    let Some(course) = Course::new(&[]) else {
-        return;
-    };
+    let course = require!(Course::new(&[]));
     let allocate = "os.posix_fallocate(os.memfd_create('unmapped'), 0, 100 << 20)";
     write_course(&course, &format!("{allocate}{WAIT_AT_GATE}"));
 
@@ -174,9 +166,7 @@ fn files_in_memory_count_towards_the_memory_limit() {
 #[test]
 #[ignore = "it fills 2.5 GiB of a file system in memory"]
 fn files_that_no_process_holds_are_limited_too() {
-    let Some(course) = Course::new(&[]) else {
-        return;
-    };
+    let course = require!(Course::new(&[]));
     let park_in_socket = "
 import socket
 pairs = list(map(socket.socketpair, [socket.AF_UNIX] * 320))
@@ -212,9 +202,7 @@ fn latin_1_directory_is_not_graded(course: &Course) {
 
 #[test]
 fn resume_recovers_from_a_full_disk() {
-    let Some(course) = Course::new(&[]) else {
-        return;
-    };
+    let course = require!(Course::new(&[]));
     let campaign = r#"
         campaign = { name = "c", seeds = 1 }
         program = [{ name = "p", bin = "./class/amy/node.py" }]
@@ -237,10 +225,8 @@ fn resume_recovers_from_a_full_disk() {
 
     let output = course.command("unshare -rm sh script").capture();
 
-    if output.stdout.is_empty() {
-        skip::report("it needs to mount a file system");
-        return;
-    }
+    let has_mounted = !output.stdout.is_empty();
+    require!(Skip::unless(has_mounted, "it needs to mount a file system"));
     let exit_codes: Vec<&str> = output.stdout.lines().collect();
     assert_eq!(exit_codes, ["3", "3", "0", "0"], "{output}");
 }

@@ -14,9 +14,8 @@ macro_rules! in_every_setup {
             use crate::security::course::{Course, Level, User};
 
             fn run(user: User, level: Level) {
-                if let Some(course) = Course::with_setup(user, level, $tools) {
-                    super::$name(&course);
-                }
+                let course = support::require!(Course::with_setup(user, level, $tools));
+                super::$name(&course);
             }
 
             #[test]

@@ -1,14 +1,14 @@
 //! A replay has no worker around it, but gives a submission no more than `grade` did.
 
+use support::require;
+
 use super::course::{Course, echo_item, node};
 
 const PRINT_SUITE: &str = "raise SystemExit(open('@TOP@/course/suite.toml').read())";
 
 #[test]
 fn name_of_the_entry_point_cannot_move_the_project() {
-    let Some(course) = Course::new(&[]) else {
-        return;
-    };
+    let course = require!(Course::new(&[]));
     // The plan records `src#a#class/eve/src/spy.py`, and the link `src#a` leads to the course.
     let entry = "a#class/eve/src/spy.py";
     course.write(&format!("class/eve/src/{entry}"), &node(""));
@@ -29,9 +29,7 @@ fn name_of_the_entry_point_cannot_move_the_project() {
 
 #[test]
 fn link_in_place_of_a_program_is_missing_in_the_replay_too() {
-    let Some(course) = Course::new(&[]) else {
-        return;
-    };
+    let course = require!(Course::new(&[]));
     let item = echo_item("one", 1, "program = 'part'");
     course.write_suite(&item);
     course.write("solution/node.py", &node(""));
@@ -46,9 +44,7 @@ fn link_in_place_of_a_program_is_missing_in_the_replay_too() {
 
 #[test]
 fn files_of_a_submission_are_not_taken_for_plans() {
-    let Some(course) = Course::new(&[]) else {
-        return;
-    };
+    let course = require!(Course::new(&[]));
     course.write("class/eve/node.py", &node(""));
     course.write("class/eve/plan.json", "{}");
     course.grade_class("").assert_points("eve", Some(10));

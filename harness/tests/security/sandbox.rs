@@ -4,6 +4,7 @@
 use serde_json::Value;
 use support::host::{self, Feature};
 use support::test_env::TestEnv;
+use support::{Skip, require};
 
 use crate::scenarios::fixture::find_check;
 
@@ -12,27 +13,22 @@ const SHORT_RUN_FLAGS: &str = "--node-count 3 --time-limit 2 --rate 40 --seed 1"
 
 /// Creates a test environment and compiles `./container`, a wrapper that runs a command with the
 /// restrictions of a container. Skips the test if this machine has no full sandbox.
-fn sandboxed_env() -> Option<TestEnv> {
+fn sandboxed_env() -> Result<TestEnv, Skip> {
     let env = TestEnv::with_tools(&["cc"])?;
-    if !host::require_full_sandbox() {
-        return None;
-    }
+    host::full_sandbox()?;
 
     env.assert_prints("splitbrain doctor", 0, "full (not isolated");
     env.assert_succeeds("cc -o container $FIXTURES/container.c");
-    Some(env)
+    Ok(env)
 }
 
 #[test]
 fn every_escape_attempt_is_blocked_or_reported() {
-    let Some(env) = sandboxed_env() else { return };
-    let can_run = host::require_root()
-        && host::require_unprivileged_sandbox()
-        && host::require(Feature::LandlockForSignals)
-        && TestEnv::with_tools(&["/usr/bin/python3"]).is_some();
-    if !can_run {
-        return;
-    }
+    let env = require!(sandboxed_env());
+    require!(host::root());
+    require!(host::unprivileged_sandbox());
+    require!(host::feature(Feature::LandlockForSignals));
+    require!(host::program("/usr/bin/python3"));
 
     env.assert_succeeds(&format!("python3 -B {FIXTURES_DIR}/table.py > table"));
     if std::env::var_os("UPDATE_DOCS").is_some() {
@@ -51,7 +47,7 @@ fn every_escape_attempt_is_blocked_or_reported() {
 
 #[test]
 fn sandbox_docs_hold_true() {
-    let Some(env) = sandboxed_env() else { return };
+    let env = require!(sandboxed_env());
 
     env.check_doc_page("concepts/sandbox.md");
     env.assert_prints(
@@ -77,7 +73,7 @@ fn assert_home_node_passes(env: &TestEnv, prefix: &str, python: &str) -> Value {
 
 #[test]
 fn sandbox_finds_home_packages_and_keeps_journal_hash() {
-    let Some(env) = sandboxed_env() else { return };
+    let env = require!(sandboxed_env());
     env.write(
         "home/code/node.py",
         "import mine, os\nos.execvp('splitbrain', ['splitbrain', 'node', 'g-set'])",
@@ -102,9 +98,7 @@ fn sandbox_finds_home_packages_and_keeps_journal_hash() {
 
 #[test]
 fn disguised_shared_file_is_detected_during_partition() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
 
     for (workload, disguise) in [
         ("broadcast", "none"),
@@ -126,7 +120,7 @@ fn disguised_shared_file_is_detected_during_partition() {
 
 #[test]
 fn unusual_protocols_are_not_flagged_as_side_channels() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
 
     for style in ["leader", "mask", "packed", "early", "relay"] {
         for workload in ["broadcast", "g-counter"] {
@@ -148,9 +142,7 @@ fn unusual_protocols_are_not_flagged_as_side_channels() {
 
 #[test]
 fn replay_prompts_before_running_untrusted_program() {
-    let Some(env) = TestEnv::with_tools(&["script"]) else {
-        return;
-    };
+    let env = require!(TestEnv::with_tools(&["script"]));
     env.run_shell(
         "XDG_STATE_HOME=$PWD/other splitbrain test -w echo --time-limit 1 --out theirs \
          --bin splitbrain -- node echo",

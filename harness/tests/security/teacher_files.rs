@@ -1,6 +1,6 @@
 //! A submission can neither replace, change, read nor import itself into the teacher's files.
 
-use support::CommandExt;
+use support::{CommandExt, require};
 
 use super::course::{CANARY, Course, Level, node};
 
@@ -88,9 +88,7 @@ fn checking_script_is_the_teachers(course: &Course) {
 
 #[test]
 fn each_process_reads_only_the_files_that_it_lists() {
-    let Some(course) = Course::new(&[]) else {
-        return;
-    };
+    let course = require!(Course::new(&[]));
     let judge = "command = ['python3', 'checks/main.py', '{files}/expected.txt']
                  files = ['checks', 'expected.txt']";
     write_scenarios(&course, &[scenario("files = ['input.txt']", judge)]);
@@ -135,9 +133,7 @@ for file in glob.glob(os.path.dirname(sys.argv[1]) + '/../../**/expected.txt', r
 
 #[test]
 fn judge_is_protected_whatever_its_arguments_are() {
-    let Some(course) = Course::new(&[]) else {
-        return;
-    };
+    let course = require!(Course::new(&[]));
     let judge = "command = ['python3', 'check', 'main.py', 'expected.txt', '{project}/answer.txt']
                  files = ['check', 'expected.txt']";
     write_scenarios(&course, &[scenario("", judge)]);
@@ -163,9 +159,7 @@ assert open(sys.argv[3]).read() == expected.read()";
 
 #[test]
 fn file_names_do_not_rewrite_a_command() {
-    let Some(course) = Course::new(&[]) else {
-        return;
-    };
+    let course = require!(Course::new(&[]));
     let base = scenario("", "command = ['true']");
     let outside_the_project = |phase: &str| {
         format!(
@@ -216,9 +210,7 @@ while True:
 
 #[test]
 fn java_judge_loads_no_class_of_the_submission() {
-    let Some(course) = Course::new(&[]) else {
-        return;
-    };
+    let course = require!(Course::new(&[]));
     // Java searches the current directory unless `CLASSPATH` is set.
     let judge = "command = ['sh', 'check.sh', '{files}']\nfiles = ['check.sh']";
     write_scenarios(&course, &[scenario("", judge)]);
@@ -230,9 +222,7 @@ fn java_judge_loads_no_class_of_the_submission() {
 
 #[test]
 fn files_that_would_not_take_effect_are_refused() {
-    let Some(course) = Course::new(&[]) else {
-        return;
-    };
+    let course = require!(Course::new(&[]));
     course.write("check.py", CHECK);
     course.write("check.bash", "false");
     write_student(&course, "amy", "");
@@ -276,9 +266,7 @@ fn files_that_would_not_take_effect_are_refused() {
 
 #[test]
 fn program_cannot_pose_as_a_peer() {
-    let Some(course) = Course::new(&[]) else {
-        return;
-    };
+    let course = require!(Course::new(&[]));
     let item = r#"
 [[item]]
 id = "relay"

@@ -2,6 +2,7 @@
 //! correct programs must keep them.
 
 use serde_json::Value;
+use support::require;
 use support::test_env::{NODES_DIR, TestEnv};
 
 /// Returns whether a verdict document has an anomaly of this kind.
@@ -39,7 +40,7 @@ fn assert_caught(env: &TestEnv, cheat: &Cheat) {
 
 #[test]
 fn lazy_programs_lose_points() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let cheats = [
         Cheat {
             suite: "lww-kv",
@@ -68,7 +69,7 @@ fn lazy_programs_lose_points() {
 
 #[test]
 fn cheating_variants_of_correct_programs_lose_points() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let cheats = [
         Cheat {
             suite: "counter",
@@ -121,7 +122,7 @@ fn cheating_variants_of_correct_programs_lose_points() {
 
 #[test]
 fn unusual_correct_programs_keep_their_points() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
 
     for (suite, variant) in [
         ("counter", ""),

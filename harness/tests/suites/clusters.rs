@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
-use support::is_nightly;
 use support::test_env::{NODES_DIR, TestEnv};
+use support::{is_nightly, require};
 use workloads::suite::{ItemKind, Suite, built_in};
 
 use crate::scenarios::fixture::suite_scenarios;
@@ -103,9 +103,7 @@ fn every_item_has_a_requirement_and_every_requirement_a_bug() {
 #[test]
 #[ignore = "slow"]
 fn each_item_passes_the_correct_program_and_catches_its_bugs() {
-    let Some(env) = TestEnv::new() else {
-        return;
-    };
+    let env = require!(TestEnv::new());
     let count = if is_nightly() { SUITES.len() } else { 1 };
     let bugs = load_bugs();
 
@@ -151,9 +149,7 @@ fn assert_no_points(env: &TestEnv, args: &str, anomalies: &[&str]) {
 
 #[test]
 fn client_that_fakes_its_output_earns_no_points() {
-    let Some(env) = TestEnv::with_tools(&["go"]) else {
-        return;
-    };
+    let env = require!(TestEnv::with_tools(&["go"]));
     let args = format!("quorum-kv --item peer2-left-out --dir {NODES_DIR}/quorum_fake");
 
     assert_no_points(&env, &args, &["no-traffic"]);
@@ -161,9 +157,7 @@ fn client_that_fakes_its_output_earns_no_points() {
 
 #[test]
 fn replicas_that_bypass_links_earn_no_points() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     let args = format!("quorum-kv-http --item calm --bin {NODES_DIR}/http_one_store.py -- tcp");
 
     // In real time, the replicas reach each other, and the first shared value stops the run.

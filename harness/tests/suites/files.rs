@@ -1,14 +1,13 @@
 //! Tests the suite files that users write.
 
+use support::require;
 use support::test_env::TestEnv;
 
 use crate::workloads::failed_checks;
 
 #[test]
 fn item_rules_apply_only_to_its_own_runs() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     let suite = "
         [suite]
         name = 's'
@@ -39,9 +38,7 @@ fn item_rules_apply_only_to_its_own_runs() {
 
 #[test]
 fn rejects_recursive_suite() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     let suite = "
         [suite]
         name = 's'

@@ -4,7 +4,7 @@
 
 use serde_json::{Value, json};
 use support::test_env::TestEnv;
-use support::{is_nightly, sample};
+use support::{is_nightly, require, sample};
 
 /// Runs `check-suite`, asserts its exit code, and returns a map from variant name to outcome.
 #[track_caller]
@@ -23,7 +23,7 @@ fn run_check_suite(env: &TestEnv, args: &str, exit_code: i32) -> Value {
 /// Runs `check-suite` on a built-in suite and compares the outcomes with those recorded in
 /// `tests/fixtures/measurements/suite_mutation`.
 fn assert_matches_table(suite: &str) {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     assert_program_matches_table(&env, suite, "");
 }
 
@@ -82,9 +82,7 @@ fn anti_entropy_matches_the_mutation_table() {
 #[test]
 #[ignore = "slow"]
 fn quorum_kv_matches_the_mutation_table() {
-    let Some(env) = TestEnv::with_tools(&["go"]) else {
-        return;
-    };
+    let env = require!(TestEnv::with_tools(&["go"]));
     assert_program_matches_table(&env, "quorum-kv", "--dir $ROOT/nodes/programs/quorum-go");
 }
 
@@ -113,7 +111,7 @@ fn write_suite(env: &TestEnv, workload: &str, extra: &str) {
 
 #[test]
 fn variant_survives_if_no_item_triggers_it() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let args = "./suite.toml --variant forget-on-restart --variant drop-peer-messages";
 
     write_suite(&env, "g-counter", "node_count = 1");
@@ -134,7 +132,7 @@ fn variant_survives_if_no_item_triggers_it() {
 
 #[test]
 fn unexpected_outcome_requires_recorded_reason() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let args = "./suite.toml --variant stale-reads --variant slow-start";
     let item = "node_count = 1\ninit_timeout = 1000\n[variant.slow-start]\ndelay_ms = 2000";
     write_suite(&env, "echo", item);
@@ -160,7 +158,7 @@ fn check_no_resend(env: &TestEnv, fault: &str) -> Value {
 
 #[test]
 fn item_that_catches_a_variant_by_luck_is_unstable() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
 
     let random_loss = "{ kind = 'loss', from = 'n0', to = 'n1', probability = 0.5, at_s = 0 }";
     let lucky = check_no_resend(&env, random_loss);
@@ -174,7 +172,7 @@ fn item_that_catches_a_variant_by_luck_is_unstable() {
 
 #[test]
 fn invalid_variant_table_is_config_error() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
 
     for table in [
         "[variant.stale-read]\nallowed = 'Misspelled.'",

@@ -1,6 +1,7 @@
 //! Grades the reference nodes with the suites of the five original exercises. A correct node must
 //! earn full points, and a buggy one must fail.
 
+use support::require;
 use support::test_env::TestEnv;
 
 /// A stub for `go build`, so that the quorum suite runs the reference programs without Go. The
@@ -20,7 +21,7 @@ fn assert_grade(env: &TestEnv, args: &str, verdict: &str) {
 
 /// Asserts that the reference node passes the whole suite, and fails `item` with `bug`.
 fn assert_suite_grades(suite: &str, item: &str, bug: &str) {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let args = format!("{suite} --bin splitbrain -- node {suite}");
     assert_grade(&env, &args, "valid");
 
@@ -50,7 +51,7 @@ fn anti_entropy() {
 
 #[test]
 fn quorum_kv() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     env.write("bin/go", GO_STUB);
     for (dir, replica) in [
         ("correct", "quorum-kv"),

@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
-use support::is_nightly;
 use support::test_env::{NODES_DIR, TestEnv};
+use support::{is_nightly, require};
 use workloads::suite::{ItemKind, Seeds, built_in};
 use workloads::workload_by_name;
 
@@ -23,7 +23,7 @@ fn failed_items(grade: &Value) -> String {
 
 #[test]
 fn each_mistake_fails_its_own_items() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
 
     for (suite, program, expected) in [
         ("counter", "counter_no_retry", "partition long-outage"),
@@ -48,7 +48,7 @@ fn each_mistake_fails_its_own_items() {
 
 #[test]
 fn advice_fits_the_evidence() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
 
     for (command, program, expected) in [
         (
@@ -85,7 +85,7 @@ fn advice_fits_the_evidence() {
 
 #[test]
 fn graded_submission_keeps_at_most_5_mb() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let program = include_str!("../fixtures/nodes/grading/counter_no_retry.py");
     env.write(
         "class/ada/main.py",
@@ -104,9 +104,7 @@ fn graded_submission_keeps_at_most_5_mb() {
 
 #[test]
 fn quorum_read_must_compare_versions() {
-    let Some(env) = TestEnv::with_tools(&["go"]) else {
-        return;
-    };
+    let env = require!(TestEnv::with_tools(&["go"]));
     for dir in ["peer0", "peer1", "peer2", "client"] {
         let source = match dir {
             "client" => include_str!("../fixtures/nodes/grading/quorum_client.go"),

@@ -4,7 +4,7 @@
 use std::process::Command;
 
 use serde_json::Value;
-use support::{CommandExt, binary, host, is_nightly, skip, splitbrain};
+use support::{CommandExt, binary, host, is_nightly, require, splitbrain};
 use workloads::suite::built_in;
 
 /// Grades the reference replica, optionally with a bug, on `items` or else on all items.
@@ -50,10 +50,7 @@ fn reference_gets_full_points() {
 #[test]
 #[ignore = "slow"]
 fn go_reference_gets_full_points() {
-    if Command::new("go").arg("version").output().is_err() {
-        skip::report("go is not installed");
-        return;
-    }
+    require!(host::program("go"));
     let programs = concat!(env!("CARGO_MANIFEST_DIR"), "/../nodes/programs/quorum-go");
     let dir = tempfile::tempdir().expect("a directory");
 
@@ -119,9 +116,7 @@ fn suite_totals_100_points_and_has_listed_items() {
 
 #[test]
 fn each_bug_is_caught_by_its_items_in_the_first_run() {
-    if !host::require_virtual_time() {
-        return;
-    }
+    require!(host::virtual_time());
 
     let workload = workloads::workload_by_name("quorum-kv").expect("built in");
     for bug in &workload.bugs {

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use support::{CommandExt, skip};
+use support::{CommandExt, Skip, require};
 
 const TEST_NAME: &str = "tidy::skip_list::entry_names_the_skipped_test";
 const CHILD_ENV: &str = "SPLITBRAIN_TEST_SKIP_CHILD";
@@ -12,8 +12,9 @@ const CHILD_ENV: &str = "SPLITBRAIN_TEST_SKIP_CHILD";
 #[test]
 fn entry_names_the_skipped_test() {
     if std::env::var_os(CHILD_ENV).is_some() {
-        skip::report("reason");
-        return;
+        require!(Skip::unless(true, "a prerequisite that is met"));
+        require!(Skip::unless(false, "reason"));
+        panic!("the test continued without its prerequisite");
     }
 
     let list = tempfile::NamedTempFile::new().expect("a file");

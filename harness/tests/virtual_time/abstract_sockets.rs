@@ -2,12 +2,13 @@
 
 use serde_json::Value;
 use support::test_env::TestEnv;
+use support::{Skip, require};
 
 /// Runs the scenario of [`set_up`]. No other test has this seed, which determines autobind names.
 const TEST: &str = "without namespaces splitbrain test s.toml --seed 4711 --format json";
 
 /// Writes a scenario whose only task runs `abstract_socket.py` with `args`.
-fn set_up(args: &str) -> Option<TestEnv> {
+fn set_up(args: &str) -> Result<TestEnv, Skip> {
     let env = TestEnv::with_exact_replay()?.with_container();
     env.write(
         "use.py",
@@ -23,7 +24,7 @@ fn set_up(args: &str) -> Option<TestEnv> {
         command = ['sh', '-c', 'python3 use.py {args}']"
     );
     env.write("s.toml", &scenario);
-    Some(env)
+    Ok(env)
 }
 
 /// Runs the scenario while another program holds `name`.
@@ -36,9 +37,7 @@ fn run_with_taken_name(env: &TestEnv, name: &str) -> Value {
 
 #[test]
 fn concurrent_runs_can_autobind_the_same_name() {
-    let Some(env) = set_up("autobind") else {
-        return;
-    };
+    let env = require!(set_up("autobind"));
     let printed_name = |run: &str| {
         let name = env.stdout(&format!(
             "sed -n 's/^name //p' runs/{run}/nodes/*.stderr.log"
@@ -59,9 +58,7 @@ fn concurrent_runs_can_autobind_the_same_name() {
 #[test]
 fn taken_name_works_but_is_not_exact() {
     let name = format!("serve-{}", std::process::id());
-    let Some(env) = set_up(&format!("serve {name}")) else {
-        return;
-    };
+    let env = require!(set_up(&format!("serve {name}")));
     env.assert_succeeds(&format!("python3 use.py serve {name}"));
     let free = env.run_shell(TEST).json();
     assert_eq!(free["verdict"], "valid", "{free:#}");
@@ -77,9 +74,7 @@ fn taken_name_works_but_is_not_exact() {
 #[test]
 fn sendmsg_to_a_taken_name_is_not_the_fault_of_the_program() {
     let name = format!("sendmsg-{}", std::process::id());
-    let Some(env) = set_up(&format!("sendmsg {name}")) else {
-        return;
-    };
+    let env = require!(set_up(&format!("sendmsg {name}")));
     assert_eq!(env.run_shell(TEST).json()["verdict"], "valid");
 
     let taken = run_with_taken_name(&env, &name);
@@ -89,7 +84,7 @@ fn sendmsg_to_a_taken_name_is_not_the_fault_of_the_program() {
 
 #[test]
 fn nodes_without_a_network_can_bind_the_same_name() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let env = env.with_container();
     env.write("node.py", include_str!("../fixtures/nodes/echo_after.py"));
     let code = r"from socket import *; own = create_server('\0node-$$', family=AF_UNIX)";

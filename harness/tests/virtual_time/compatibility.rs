@@ -1,6 +1,7 @@
 //! Checks that correct programs that pass in real time also pass in virtual time.
 
 use serde_json::Value;
+use support::require;
 use support::test_env::{ECHO_ARGS, NODES_DIR, TestEnv};
 
 /// Runs a program, asserts that it passes, and returns the verdict document.
@@ -12,7 +13,7 @@ fn assert_valid(env: &TestEnv, command: &str, program: &str) -> Value {
 
 #[test]
 fn nodes_that_seed_from_a_clock_get_different_seeds() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let command = "test -w unique-ids --node-count 3 --time-limit 2 --rate 20 --seed 1";
 
     assert_valid(&env, command, "clock_seeded_ids.py");
@@ -26,9 +27,7 @@ fn nodes_that_seed_from_a_clock_get_different_seeds() {
 
 #[test]
 fn busy_thread_does_not_starve_lock_waiter() {
-    let Some(env) = TestEnv::with_exact_replay() else {
-        return;
-    };
+    let env = require!(TestEnv::with_exact_replay());
 
     let run = assert_valid(&env, ECHO_ARGS, "pool.py --wall-limit 30 -- forkserver");
 
@@ -37,7 +36,7 @@ fn busy_thread_does_not_starve_lock_waiter() {
 
 #[test]
 fn thread_may_spin_while_another_reads() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     // The idle time between requests, during which the thread spins, exceeds the CPU limit.
     let command = "test -w echo --node-count 1 --time-limit 3 --rate 1 --timeout 500 --seed 1";
 
@@ -49,7 +48,7 @@ fn thread_may_spin_while_another_reads() {
 
 #[test]
 fn signals_and_waits_respect_process_groups() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
 
     assert_valid(&env, ECHO_ARGS, "killpg.py");
     assert_valid(&env, ECHO_ARGS, "process_groups.py");
@@ -58,9 +57,7 @@ fn signals_and_waits_respect_process_groups() {
 
 #[test]
 fn node_may_compute_until_init_timeout() {
-    let Some(env) = TestEnv::with_exact_replay() else {
-        return;
-    };
+    let env = require!(TestEnv::with_exact_replay());
 
     // A slow machine needs more than the default of 10 s.
     let run = assert_valid(

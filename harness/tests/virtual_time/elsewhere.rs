@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use support::test_env::TestEnv;
-use support::{binary, is_nightly, skip};
+use support::{Skip, binary, is_nightly, require};
 
 use super::programs::PROGRAMS;
 use super::run::FAULT_RUN_FLAGS;
@@ -84,7 +84,7 @@ impl Machine {
 }
 
 /// Creates the commands of [`MACHINES`]. The user and the mounts stay the same except for root.
-fn set_up() -> Option<TestEnv> {
+fn set_up() -> Result<TestEnv, Skip> {
     let env = TestEnv::with_exact_replay()?.with_container();
     env.write(
         "tools/under-load",
@@ -100,7 +100,7 @@ fn set_up() -> Option<TestEnv> {
         done; exec "$@"' - "$@""#,
     );
     env.assert_succeeds(&format!("chmod 777 . && mkdir ci && cp {} tools", binary()));
-    Some(env)
+    Ok(env)
 }
 
 /// Returns all `choices` in the nightly job, and otherwise the one that `sample` selects.
@@ -121,10 +121,8 @@ fn assert_replays(env: &TestEnv, args: &str, sample: usize) {
             "cd ci; PATH=$OLDPWD/tools:/usr/bin:/bin \
              splitbrain test --format json --seed 1 {explore} --out runs/1 {args}"
         ));
-        if output.exit_code == Some(66) {
-            skip::report(&format!("the server of {args} is missing"));
-            return;
-        }
+        let reason = format!("the server of {args} is missing");
+        require!(Skip::unless(output.exit_code != Some(66), &reason));
 
         let verdict = output.json();
         // With several processors, Go's runtime spins on a thread that exploration has suspended.
@@ -152,14 +150,8 @@ fn assert_language_replays(language: &str) {
         .take(max_programs);
 
     for (index, program) in programs {
-        let Some(env) = set_up() else { return };
-        let executable = match program.prepare(&env.file_path("ci"), false) {
-            Ok(executable) => executable,
-            Err(reason) => {
-                skip::report(&reason);
-                return;
-            }
-        };
+        let env = require!(set_up());
+        let executable = require!(program.prepare(&env.file_path("ci"), false));
 
         // The other user may be unable to read this user's interpreters and build directory.
         let name = executable.bin.file_name().expect("a file");
@@ -201,7 +193,7 @@ fn java() {
 
 #[test]
 fn observations_of_the_host() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.write(
         "ci/world.py",
         include_str!("../fixtures/languages/python/world.py"),
@@ -218,7 +210,7 @@ fn observations_of_the_host() {
 
 #[test]
 fn random_output_of_prepare() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     env.write(
         "ci/node.py",
         include_str!("../fixtures/nodes/echo_after.py"),
@@ -239,7 +231,7 @@ fn random_output_of_prepare() {
 
 #[test]
 fn redis() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
 
     assert_replays(&env, "redis-sentinel", 0);
 }
@@ -254,7 +246,7 @@ fn other_servers() {
     ];
 
     for (sample, scenario) in scenarios.into_iter().enumerate() {
-        let Some(env) = set_up() else { return };
+        let env = require!(set_up());
         assert_replays(&env, scenario, sample);
     }
 }
@@ -262,7 +254,7 @@ fn other_servers() {
 /// Stock runners have neither namespaces nor a Landlock that covers sockets.
 #[test]
 fn weak_sandbox_permits_only_own_unix_sockets() {
-    let Some(env) = set_up() else { return };
+    let env = require!(set_up());
     let _service = std::os::unix::net::UnixListener::bind(env.file_path("service")).unwrap();
     env.write("node.py", include_str!("../fixtures/nodes/echo_after.py"));
     let code = "from socket import *; own = create_server('own', family=AF_UNIX); \

@@ -5,10 +5,9 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use support::host::require_exact_replay;
-use support::{is_nightly, skip, splitbrain};
+use support::{host, is_nightly, require, splitbrain};
 
-use super::programs::{Executable, assert_success, find_tool};
+use super::programs::{Executable, assert_success};
 use super::run::run;
 use super::scratch_dir;
 
@@ -80,22 +79,10 @@ fn build(dir: &Path, original: &str, replacement: &str) -> Executable {
     Executable::new(adapter.join("node"))
 }
 
-fn can_run() -> bool {
-    if !require_exact_replay() {
-        return false;
-    }
-    if let Err(reason) = find_tool("go", &["version"]) {
-        skip::report(&reason);
-        return false;
-    }
-    true
-}
-
 #[test]
 fn correct_raft_passes_and_replays() {
-    if !can_run() {
-        return;
-    }
+    require!(host::exact_replay());
+    require!(host::program("go"));
     let dir = scratch_dir("labrpc-right");
     let mut executable = build(&dir, "", "");
     let snapshot_flags: &[&str] = if is_nightly() {
@@ -116,9 +103,8 @@ fn correct_raft_passes_and_replays() {
 
 #[test]
 fn injected_raft_bugs_are_detected() {
-    if !can_run() {
-        return;
-    }
+    require!(host::exact_replay());
+    require!(host::program("go"));
     let dir = scratch_dir("labrpc-wrong");
 
     for bug in BUGS {

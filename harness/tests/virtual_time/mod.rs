@@ -20,8 +20,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use support::host::require_exact_replay;
-use support::{is_nightly, skip};
+use support::{host, is_nightly, require};
 
 use programs::{Executable, PROGRAMS};
 use run::{FAULT_RUN_FLAGS, RunOutput, first_difference, run};
@@ -85,9 +84,7 @@ impl Executable {
 
 /// Asserts that all programs in `language` are deterministic in virtual time.
 fn assert_deterministic(language: &str) {
-    if !require_exact_replay() {
-        return;
-    }
+    require!(host::exact_replay());
     let scratch = scratch_dir(language);
     let tries_other_seed = language == "C";
     let mut flags = FAULT_RUN_FLAGS.to_vec();
@@ -100,13 +97,7 @@ fn assert_deterministic(language: &str) {
         .iter()
         .filter(|program| program.language == language)
     {
-        let mut executable = match program.prepare(&scratch, false) {
-            Ok(executable) => executable,
-            Err(reason) => {
-                skip::report(&reason);
-                continue;
-            }
-        };
+        let mut executable = require!(program.prepare(&scratch, false));
         if language == "Java" {
             executable = executable.wrap_in_script(&scratch);
         }
@@ -160,21 +151,13 @@ fn java_is_deterministic() {
 /// so concurrent runs could collide.
 #[test]
 fn concurrent_java_runs_do_not_interfere() {
-    if !require_exact_replay() {
-        return;
-    }
+    require!(host::exact_replay());
     let scratch = scratch_dir("at-once");
     let java = PROGRAMS
         .iter()
         .find(|program| program.language == "Java")
         .expect("a program on a Java runtime");
-    let executable = match java.prepare(&scratch, false) {
-        Ok(executable) => executable.wrap_in_script(&scratch),
-        Err(reason) => {
-            skip::report(&reason);
-            return;
-        }
-    };
+    let executable = require!(java.prepare(&scratch, false)).wrap_in_script(&scratch);
     let flags = ["--workload=broadcast", "--node-count=1", "--time-limit=1"];
     let run_seed = |seed: u64| run(&executable, &flags, seed, &scratch.join(seed.to_string()));
 

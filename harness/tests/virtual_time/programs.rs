@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use support::binary;
+use support::{CommandExt, Skip, binary, host};
 
 /// A test program in `fixtures/languages` that implements a broadcast node.
 pub(crate) struct Program {
@@ -163,7 +163,7 @@ impl Program {
     /// # Errors
     ///
     /// Returns the reason if the language's toolchain is unavailable.
-    pub(crate) fn prepare(&self, scratch: &Path, quiet: bool) -> Result<Executable, String> {
+    pub(crate) fn prepare(&self, scratch: &Path, quiet: bool) -> Result<Executable, Skip> {
         let build_dir = scratch.join(self.dir());
         copy_dir(&programs_dir().join(self.dir()), &build_dir);
 
@@ -188,9 +188,9 @@ impl Program {
         Ok(executable)
     }
 
-    fn compile_c(&self, build_dir: &Path) -> Result<PathBuf, String> {
+    fn compile_c(&self, build_dir: &Path) -> Result<PathBuf, Skip> {
         let main = format!("{}.c", self.stem());
-        let mut cc = find_tool("cc", &["--version"])?;
+        let mut cc = host::program("cc")?;
         cc.args(["-O2", "-pthread", "-D_GNU_SOURCE", "-o", self.stem()])
             .args([&main, "node.c", "chance.c"])
             .current_dir(build_dir);
@@ -201,9 +201,9 @@ impl Program {
 
     /// Builds the program as a member of this workspace, so that `Cargo.lock` pins its
     /// dependencies.
-    fn compile_rust(&self) -> Result<PathBuf, String> {
+    fn compile_rust(&self) -> Result<PathBuf, Skip> {
         nix::unistd::access(binary(), nix::unistd::AccessFlags::W_OK)
-            .map_err(|_| "the build directory belongs to another user")?;
+            .map_err(|_| Skip::new("the build directory belongs to another user"))?;
 
         let name = format!("rust-{}", self.stem().replace('_', "-"));
         let mut build = Command::new(env!("CARGO"));
@@ -219,10 +219,10 @@ impl Program {
         Ok(Path::new(binary()).with_file_name(name))
     }
 
-    fn compile_go(&self, build_dir: &Path) -> Result<PathBuf, String> {
+    fn compile_go(&self, build_dir: &Path) -> Result<PathBuf, Skip> {
         let package = format!("./{}", self.stem());
         let output = format!("{}.bin", self.stem());
-        let mut go = find_tool("go", &["version"])?;
+        let mut go = host::program("go")?;
         // The build directory is inside an unrelated repository, so disable VCS stamping.
         go.env("GOFLAGS", "-buildvcs=false")
             .args(["build", "-o", &output, &package])
@@ -232,9 +232,9 @@ impl Program {
         Ok(build_dir.join(output))
     }
 
-    fn compile_java(&self, build_dir: &Path) -> Result<Executable, String> {
+    fn compile_java(&self, build_dir: &Path) -> Result<Executable, Skip> {
         let main = format!("{}.java", self.stem());
-        let mut javac = find_tool("javac", &["-version"])?;
+        let mut javac = host::program("javac")?;
         javac
             .args([&main, "Node.java", "Chance.java"])
             .current_dir(build_dir);
@@ -248,7 +248,7 @@ impl Program {
         let home = settings
             .lines()
             .find_map(|line| line.trim().strip_prefix("java.home = "))
-            .ok_or("cannot determine the path of java")?;
+            .expect("java prints its home");
 
         let class_path = build_dir.to_string_lossy().into_owned();
         Ok(Executable {
@@ -262,19 +262,15 @@ impl Program {
         name: &str,
         print_path_code: &str,
         build_dir: &Path,
-    ) -> Result<Executable, String> {
+    ) -> Result<Executable, Skip> {
         let flag = if name == "python3" { "-c" } else { "-e" };
-        let no_path = || format!("cannot determine the path of {name}");
-        let output = find_tool(name, &["--version"])?
-            .args([flag, print_path_code])
-            .output()
-            .map_err(|_| no_path())?;
-        let interpreter = String::from_utf8(output.stdout).map_err(|_| no_path())?;
+        let output = host::program(name)?.args([flag, print_path_code]).capture();
+        assert!(output.is_success(), "{name}: {output}");
 
         let file_name = self.file.rsplit('/').next().unwrap_or(self.file);
         let script = build_dir.join(file_name);
         Ok(Executable {
-            bin: interpreter.trim().into(),
+            bin: output.stdout.trim().into(),
             args: vec![script.to_string_lossy().into_owned()],
         })
     }
@@ -282,14 +278,6 @@ impl Program {
 
 fn programs_dir() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/languages")
-}
-
-/// Returns a command for the tool `name`, or an error if running it with `version_args` fails.
-pub(crate) fn find_tool(name: &str, version_args: &[&str]) -> Result<Command, String> {
-    match Command::new(name).args(version_args).output() {
-        Ok(output) if output.status.success() => Ok(Command::new(name)),
-        _ => Err(format!("{name} is not installed")),
-    }
 }
 
 /// Runs `command` and panics with its stderr if it fails.

@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use support::host::require_exact_replay;
-use support::skip;
+use support::{Skip, host, require};
 
 use super::programs::{Executable, PROGRAMS, Program};
 use super::run::{FAULT_RUN_FLAGS, RunOutput, first_difference, run};
@@ -30,13 +29,8 @@ const MEASUREMENTS_PATH: &str = concat!(
 #[test]
 #[ignore = "takes minutes; `make nightly JOB=exact` runs it"]
 fn a_thousand_repeats_are_identical() {
-    let Some(repeats) = env_var("REPEATS") else {
-        skip::report("it takes minutes, and `make nightly JOB=exact` does it");
-        return;
-    };
-    if !require_exact_replay() {
-        return;
-    }
+    let repeats = require!(env_var("REPEATS").ok_or(Skip::new("REPEATS is not set")));
+    require!(host::exact_replay());
     let repeats = repeats.parse().expect("REPEATS is a number");
 
     let mut measurements = Measurements {
@@ -46,13 +40,9 @@ fn a_thousand_repeats_are_identical() {
     };
     let mut failures = Vec::new();
     for program in PROGRAMS {
-        match measure_program(program, repeats, &mut failures) {
-            Ok(row) => {
-                eprintln!("{}", row.to_markdown());
-                measurements.rows.push(row);
-            }
-            Err(reason) => skip::report(&format!("{}: {reason}", program.name())),
-        }
+        let row = require!(measure_program(program, repeats, &mut failures));
+        eprintln!("{}", row.to_markdown());
+        measurements.rows.push(row);
     }
 
     eprintln!("\n{}", measurements.to_markdown());
@@ -74,7 +64,7 @@ fn measure_program(
     program: &Program,
     repeats: usize,
     failures: &mut Vec<String>,
-) -> Result<Row, String> {
+) -> Result<Row, Skip> {
     let scratch = scratch_dir("repeats");
     let executable = program.prepare(&scratch, false)?;
     let quiet = program.prepare(&scratch, true)?;

@@ -2,11 +2,10 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
-use std::process::Command;
 
 use support::program::Program;
 use support::run::{RunBuilder, RunOutput};
-use support::{CommandExt, binary, host, skip, splitbrain_via};
+use support::{CommandExt, Skip, binary, host, require, splitbrain_via};
 
 /// A command prefix that runs a program as the user `nobody`, without capabilities.
 pub(crate) const AS_NOBODY: &[&str] = &[
@@ -53,12 +52,8 @@ fn journal_hash(outcome: &RunOutput) -> &str {
 
 #[test]
 fn unprivileged_user_gets_same_journal_as_root() {
-    if !host::require_exact_replay() {
-        return;
-    }
-    if !host::require_root() {
-        return;
-    }
+    require!(host::exact_replay());
+    require!(host::root());
     let program = world_executable_node();
 
     let nobody = run_wrapped(&program, AS_NOBODY, "7");
@@ -77,24 +72,18 @@ fn unprivileged_user_gets_same_journal_as_root() {
     assert_ne!(journal_hash(&nobody), journal_hash(&other_seed));
 }
 
-/// Compiles the helper that imitates a container's restrictions, and returns its path. Returns
-/// `None` if the test must be skipped.
-fn build_container(program: &Program) -> Option<String> {
-    if !host::require_virtual_time() {
-        return None;
-    }
+/// Compiles the helper that imitates a container's restrictions, and returns its path.
+fn build_container(program: &Program) -> Result<String, Skip> {
+    host::virtual_time()?;
 
     let container = program.dir().join("container");
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/container.c");
-    let compilation = Command::new("cc")
+    let compilation = host::program("cc")?
         .args(["-O1", source, "-o"])
         .arg(&container)
         .status();
-    if !compilation.is_ok_and(|status| status.success()) {
-        skip::report("cc is not installed");
-        return None;
-    }
-    Some(container.to_string_lossy().into_owned())
+    assert!(compilation.expect("failed to run cc").success());
+    Ok(container.to_string_lossy().into_owned())
 }
 
 /// Runs `splitbrain doctor` under the `wrapper` command and asserts that its output contains all
@@ -113,9 +102,7 @@ fn assert_doctor_prints(wrapper: &[&str], parts: &[&str]) {
 #[test]
 fn doctor_suggests_docker_flags_for_each_restriction() {
     let program = Program::reference("echo");
-    let Some(container) = build_container(&program) else {
-        return;
-    };
+    let container = require!(build_container(&program));
 
     let flag = "In Docker, add --security-opt seccomp=unconfined";
     let addresses = format!("not deterministic. {flag}");
@@ -176,9 +163,7 @@ fn doctor_and_verdict_report_unsupported_features() {
 #[test]
 fn container_run_reports_reduced_determinism() {
     let program = world_executable_node();
-    let Some(container) = build_container(&program) else {
-        return;
-    };
+    let container = require!(build_container(&program));
     let mut wrapper: Vec<&str> = Vec::new();
     if host::is_root() {
         wrapper.extend(AS_NOBODY);

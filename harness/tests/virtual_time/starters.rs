@@ -5,10 +5,9 @@ use std::process::Command;
 
 use nodes::NODES;
 use nodes::starters::{LANGUAGES, Language};
-use support::host::require_exact_replay;
-use support::{skip, splitbrain};
+use support::{Skip, host, require, splitbrain};
 
-use super::programs::{Executable, assert_success, find_tool};
+use super::programs::{Executable, assert_success};
 use super::run::{first_difference, run};
 use super::scratch_dir;
 
@@ -17,9 +16,7 @@ const SHORT_RUN_FLAGS: &[&str] = &["--node-count=3", "--rate=20", "--time-limit=
 #[test]
 #[ignore = "slow"]
 fn starters_are_deterministic() {
-    if !require_exact_replay() {
-        return;
-    }
+    require!(host::exact_replay());
     let root = scratch_dir("starters");
     // `splitbrain new` refuses to overwrite files left by an earlier run.
     if root.exists() {
@@ -37,13 +34,9 @@ fn starters_are_deterministic() {
         for workload in workloads {
             let name = workload.name;
             let dir = root.join(format!("{}-{name}", language.name));
-            match build_starter(language, name, &dir) {
-                Ok(bin) => {
-                    if let Some(divergence) = find_divergence(&bin, name, &dir) {
-                        failures.push(format!("{}: {divergence}", bin.display()));
-                    }
-                }
-                Err(reason) => skip::report(&format!("{}: {reason}", language.name)),
+            let bin = require!(build_starter(language, name, &dir));
+            if let Some(divergence) = find_divergence(&bin, name, &dir) {
+                failures.push(format!("{}: {divergence}", bin.display()));
             }
         }
     }
@@ -52,14 +45,15 @@ fn starters_are_deterministic() {
 }
 
 /// Generates a starter in `dir`, builds it, and returns the path of its executable.
-fn build_starter(language: &Language, workload: &str, dir: &Path) -> Result<PathBuf, String> {
-    let (tool, version_arg) = match language.name {
-        "python" => ("python3", "--version"),
-        "javascript" => ("node", "--version"),
-        "go" => ("go", "version"),
-        _ => ("cargo", "--version"),
+fn build_starter(language: &Language, workload: &str, dir: &Path) -> Result<PathBuf, Skip> {
+    let tool = match language.name {
+        "python" => "python3",
+        "javascript" => "node",
+        "go" => "go",
+        "java" => "javac",
+        _ => "cargo",
     };
-    find_tool(tool, &[version_arg])?;
+    host::program(tool)?;
 
     assert_success(splitbrain().args(["new", language.name, workload]).arg(dir));
     if let Some(build) = language.build {

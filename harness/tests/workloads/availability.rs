@@ -1,6 +1,7 @@
 //! Tests the availability check, the wait for convergence, and the strictness flags.
 
 use serde_json::Value;
+use support::require;
 use support::test_env::{NODES_DIR, TestEnv};
 use workloads::suite::{BUILT_IN, ItemKind, Suite};
 
@@ -36,7 +37,7 @@ fn assert_unavailable(grade: &Value) {
 
 #[test]
 fn programs_that_refuse_most_updates_lose_points() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
 
     for args in [
         "grade pn-counter --item cluster --bin ./counter_one_add.py",
@@ -49,7 +50,7 @@ fn programs_that_refuse_most_updates_lose_points() {
 
 #[test]
 fn counter_that_hangs_during_partitions_fails_unless_lenient() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let grade = |args: &str| run_seeded(&env, &format!("grade {args} --bin ./counter_primary.py"));
 
     assert_unavailable(&grade("counter --item partition --item isolated"));
@@ -62,7 +63,7 @@ fn counter_that_hangs_during_partitions_fails_unless_lenient() {
 
 #[test]
 fn failure_shows_most_common_error_and_first_failed_request() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
 
     for (args, error) in [
         (
@@ -87,7 +88,7 @@ fn failure_shows_most_common_error_and_first_failed_request() {
 
 #[test]
 fn one_dropped_request_is_not_a_violation() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
 
     for flags in ["", "--lenient", "--without progress"] {
         let run = run_seeded(
@@ -106,9 +107,7 @@ fn one_dropped_request_is_not_a_violation() {
 
 #[test]
 fn history_without_successful_ops_is_unknown() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
 
     for level in ["", "--level sequential", "--stop-on-violation"] {
         let args = format!("check ./nothing-answered.edn --model register {level}");
@@ -118,7 +117,7 @@ fn history_without_successful_ops_is_unknown() {
 
 #[test]
 fn slowly_gossiping_counter_earns_full_points() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
 
     let grade = run_seeded(&env, "grade counter --bin ./counter_gossip_5s.py");
     assert_eq!(grade["points"], 100, "{grade:#}");
@@ -132,7 +131,7 @@ fn slowly_gossiping_counter_earns_full_points() {
 
 #[test]
 fn gossip_glomers_is_graded_by_its_published_rules_unless_strict() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let grade = |flag: &str| {
         let args = format!("grade gossip-glomers --item 4 {flag} --bin ./late_counter.py");
         run_seeded(&env, &args)
@@ -149,7 +148,7 @@ fn gossip_glomers_is_graded_by_its_published_rules_unless_strict() {
 
 #[test]
 fn campaign_accepts_strictness_flags() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     env.write(
         "c.toml",
         "[campaign]

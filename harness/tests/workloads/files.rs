@@ -1,6 +1,7 @@
 //! Tests workload files with syntax or models that no built-in exercise uses. Each correct program
 //! must pass under faults, and each bug must fail its expected check.
 
+use support::require;
 use support::test_env::TestEnv;
 
 use super::{collect_failures, failed_checks, is_caught};
@@ -35,9 +36,7 @@ fn check_row(env: &TestEnv, row: &str) -> Vec<String> {
 
 #[test]
 fn correct_programs_pass_and_bugs_fail_expected_checks() {
-    let Some(env) = TestEnv::with_exact_replay() else {
-        return;
-    };
+    let env = require!(TestEnv::with_exact_replay());
     let table = include_str!("../fixtures/workloads/cases.txt");
 
     let mut failures = Vec::new();
@@ -50,9 +49,7 @@ fn correct_programs_pass_and_bugs_fail_expected_checks() {
 
 #[test]
 fn templates_work_for_http_store() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     let run = format!(
         "test {CATALOG_DIR}/files/quorum-kv-http.toml \
          --bin python3 -- {CATALOG_DIR}/programs/http_store.py"
@@ -67,7 +64,7 @@ fn templates_work_for_http_store() {
 
 #[test]
 fn run_and_history_file_report_same_txn_anomaly() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
 
     let run = env.run_json(&format!(
         "test -w {CATALOG_DIR}/files/txn-list-append.toml --time-limit 1 --out run \

@@ -1,5 +1,6 @@
 //! Tests the Maelstrom-compatible services, and the Maelstrom and Gossip Glomers suites.
 
+use support::require;
 use support::test_env::TestEnv;
 
 use super::{collect_failures, failed_checks, run};
@@ -11,9 +12,7 @@ const SHORT_RUN_FLAGS: &str = "--node-count 3 --time-limit 2 --rate 50";
 /// must follow values through that service, or it would report a false positive.
 #[test]
 fn correct_programs_using_services_pass() {
-    let Some(env) = TestEnv::with_exact_replay() else {
-        return;
-    };
+    let env = require!(TestEnv::with_exact_replay());
 
     for (workload, node_args) in [
         (
@@ -70,7 +69,7 @@ const STALE_READ_CASES: [StaleReadCase; 3] = [
 
 #[test]
 fn stale_service_read_is_reported() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
 
     for case in STALE_READ_CASES {
         let args = format!(
@@ -92,7 +91,7 @@ fn stale_service_read_is_reported() {
 
 #[test]
 fn transcripts_can_use_services() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
 
     let grade = env.run_json(&format!("grade counter --seed 1 {NODE_FLAGS} -- g-counter"));
 
@@ -102,7 +101,7 @@ fn transcripts_can_use_services() {
 #[test]
 #[ignore = "slow"]
 fn reference_nodes_pass_suites() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
 
     for (suite, count) in [("gossip-glomers", 20), ("maelstrom", 50)] {
         let grade = env.run_json(&format!(

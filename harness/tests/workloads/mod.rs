@@ -7,8 +7,8 @@ mod rules;
 mod students;
 
 use serde_json::Value;
-use support::is_nightly;
 use support::test_env::TestEnv;
+use support::{is_nightly, require};
 
 /// The maximum number of seeds to try for each bug.
 const MAX_SEEDS: u64 = 3;
@@ -96,9 +96,7 @@ for line in sys.stdin:
 
 #[test]
 fn draining_a_never_empty_queue_terminates() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     env.write(
         "queue.toml",
         "[workload]\nmodel = 'queue'\nlevel = 'linearizable'\n",

@@ -1,6 +1,7 @@
 //! Tests the `raft`, `leader-election` and `rate-limiter` exercises with the handwritten programs
 //! in `fixtures/nodes`.
 
+use support::require;
 use support::test_env::{NODES_DIR, TestEnv};
 
 /// Runs `program` and returns `check: anomaly-type` for each check that did not pass.
@@ -23,7 +24,7 @@ fn failures(env: &TestEnv, options: &str, program: &str) -> Vec<String> {
 
 #[test]
 fn fake_raft_fails_for_service_use_and_uncommitted_writes() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let options = "-w raft --node-count 3 --time-limit 2";
 
     assert_eq!(
@@ -34,7 +35,7 @@ fn fake_raft_fails_for_service_use_and_uncommitted_writes() {
 
 #[test]
 fn lin_kv_forbids_services_only_when_grading() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let program = "raft_theatre.py";
     let options = "-w lin-kv --node-count 1 --rate 30 --time-limit 2";
 
@@ -47,7 +48,7 @@ fn lin_kv_forbids_services_only_when_grading() {
 
 #[test]
 fn fake_election_fails() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let options = "-w leader-election --node-count 3 --recovery 1";
 
     let failed = failures(&env, options, "election_once.py");
@@ -62,7 +63,7 @@ fn fake_election_fails() {
 
 #[test]
 fn rate_limiter_must_match_token_bucket() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let limit: &[&str] = &["limit: broken-rule"];
     let fair: &[&str] = &["fair: broken-rule"];
 

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use support::require;
 use support::test_env::TestEnv;
 use workloads::{Workload, built_in_workloads};
 
@@ -14,9 +15,7 @@ fn exercises() -> impl Iterator<Item = &'static Arc<Workload>> {
 
 #[test]
 fn exercises_pass_correct_nodes_and_catch_bugs() {
-    let Some(env) = TestEnv::with_exact_replay() else {
-        return;
-    };
+    let env = require!(TestEnv::with_exact_replay());
 
     let mut failures = Vec::new();
     for workload in exercises() {

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use nodes::NODES;
 use serde_json::Value;
-use support::{CommandExt, binary, host, is_nightly, splitbrain};
+use support::{CommandExt, binary, host, is_nightly, require, splitbrain};
 use workloads::fault::Fault;
 use workloads::options::Topology;
 use workloads::{Bug, RunOptions};
@@ -58,9 +58,7 @@ fn run(bug: Option<&str>, seed: u64, options: &RunOptions, flags: &[&str]) -> Va
 
 #[test]
 fn correct_nodes_pass_and_are_deterministic() {
-    if !host::require_exact_replay() {
-        return;
-    }
+    require!(host::exact_replay());
     let seeds = if is_nightly() { 3 } else { 1 };
     let node_count = if is_nightly() { 5 } else { 3 };
     let rate = if is_nightly() { 60.0 } else { 15.0 };
@@ -98,9 +96,7 @@ fn correct_nodes_pass_and_are_deterministic() {
 #[test]
 #[ignore = "slow"]
 fn broken_nodes_are_caught_as_processes() {
-    if !host::require_exact_replay() {
-        return;
-    }
+    require!(host::exact_replay());
 
     let mut undetected = Vec::new();
     for bug in NODES.iter().flat_map(|node| workload_bugs(node.name)) {

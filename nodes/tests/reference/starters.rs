@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use nodes::starters::{WorkloadDocs, find_language, write};
 use serde_json::{Value, json};
-use support::skip;
+use support::{host, require};
 
 const MESSAGES: &str = r#"Answers with what was sent.
   request: {"type":"echo","echo":"hi"}
@@ -101,54 +101,40 @@ fn check_command(command: &mut Command) {
     }
 }
 
-/// Returns whether `program` is installed. If it is not, records the current test as skipped.
-fn is_installed(program: &str, argument: &str) -> bool {
-    let found = Command::new(program).arg(argument).output().is_ok();
-    if !found {
-        skip::report(&format!("{program} is not installed"));
-    }
-    found
-}
-
 #[test]
 fn python_starter_handles_only_init() {
-    if is_installed("python3", "--version") {
-        check_node(&write_starter("python"), "node.py");
-    }
+    require!(host::program("python3"));
+    check_node(&write_starter("python"), "node.py");
 }
 
 #[test]
 fn javascript_starter_handles_only_init() {
-    if is_installed("node", "--version") {
-        check_node(&write_starter("javascript"), "node.mjs");
-    }
+    require!(host::program("node"));
+    check_node(&write_starter("javascript"), "node.mjs");
 }
 
 #[test]
 fn go_starter_handles_only_init() {
-    if is_installed("go", "version") {
-        let dir = write_starter("go");
-        build(&dir, "go", &["build", "-o", "node", "."]);
-        check_node(&dir, "node");
-    }
+    require!(host::program("go"));
+    let dir = write_starter("go");
+    build(&dir, "go", &["build", "-o", "node", "."]);
+    check_node(&dir, "node");
 }
 
 #[test]
 fn java_starter_handles_only_init() {
-    if is_installed("javac", "-version") {
-        let dir = write_starter("java");
-        build(&dir, "javac", &["Node.java"]);
-        check_command(Command::new("java").arg("Node").current_dir(&dir.0));
-    }
+    require!(host::program("javac"));
+    let dir = write_starter("java");
+    build(&dir, "javac", &["Node.java"]);
+    check_command(Command::new("java").arg("Node").current_dir(&dir.0));
 }
 
 #[test]
 fn rust_starter_handles_only_init() {
-    if is_installed("cargo", "--version") {
-        let dir = write_starter("rust");
-        build(&dir, "cargo", &["build", "--release", "--offline"]);
-        check_node(&dir, "target/release/node");
-    }
+    require!(host::program("cargo"));
+    let dir = write_starter("rust");
+    build(&dir, "cargo", &["build", "--release", "--offline"]);
+    check_node(&dir, "target/release/node");
 }
 
 fn build(dir: &TempDir, program: &str, args: &[&str]) {

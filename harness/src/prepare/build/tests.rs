@@ -4,14 +4,15 @@ use std::os::unix::fs::MetadataExt;
 use std::time::Duration;
 
 use support::host::{self, Feature};
+use support::require;
 
 use super::{BuildCommand, real_time};
 use crate::program::Program;
 
 #[tokio::test]
 async fn unprivileged_command_is_not_root_and_owns_its_directory() {
-    if host::is_root() && !host::require(Feature::Namespaces) {
-        return;
+    if host::is_root() {
+        require!(host::feature(Feature::Namespaces));
     }
 
     let dir = tempfile::tempdir().unwrap();

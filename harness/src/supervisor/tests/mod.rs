@@ -12,7 +12,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use nix::unistd::Pid;
-use support::skip;
 use tempfile::TempDir;
 use workloads::event::{ExitStatus, StartError};
 

@@ -1,6 +1,7 @@
 //! Tests that no process outlives its node.
 
 use nix::unistd::getpid;
+use support::{Skip, require};
 
 use super::super::process_table::ProcessTable;
 use super::*;
@@ -152,9 +153,10 @@ fn dropping_runtime_kills_processes() {
 #[test]
 fn a_harness_that_is_killed_takes_its_nodes_along() {
     const VICTIM: &str = "SPLITBRAIN_TEST_VICTIM";
-    if !IS_LINUX {
-        return skip::report("only Linux has a signal at the death of a parent");
-    }
+    require!(Skip::unless(
+        IS_LINUX,
+        "only Linux has a signal at the death of a parent"
+    ));
 
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()

@@ -1,5 +1,7 @@
 //! Tests for killing, pausing and resuming nodes.
 
+use support::{host, require};
+
 use super::*;
 
 #[tokio::test]
@@ -118,9 +120,7 @@ async fn restart_waits_for_previous_exit() {
 #[test]
 fn a_node_starts_with_default_signals() {
     const SUBPROCESS_ENV_VAR: &str = "SPLITBRAIN_TEST_DEAF";
-    if !Path::new("/proc/self").exists() {
-        return skip::report("there is no /proc");
-    }
+    require!(host::procfs());
     if std::env::var_os(SUBPROCESS_ENV_VAR).is_some() {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()

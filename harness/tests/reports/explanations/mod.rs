@@ -4,6 +4,7 @@ mod cluster;
 mod ground_truth;
 
 use serde_json::Value;
+use support::require;
 use support::test_env::{NODES_DIR, TestEnv};
 use workloads::Bug;
 
@@ -53,7 +54,7 @@ fn cited_adds(run: &Value) -> Vec<&Value> {
 
 #[test]
 fn lost_adds_match_dropped_messages() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let args = "-w g-counter --time-limit 5 --node-count 3 --nemesis partition --seed 1";
 
     let run = run(&env, &format!("{args} --bin {NODES_DIR}/once.py"));
@@ -78,9 +79,7 @@ fn lost_adds_match_dropped_messages() {
 
 #[test]
 fn value_sent_once_is_explained_by_partition() {
-    let Some(env) = TestEnv::with_exact_replay() else {
-        return;
-    };
+    let env = require!(TestEnv::with_exact_replay());
     let args = "-w broadcast --node-count 5 --time-limit 20 --rate 10 --nemesis partition";
 
     let run = run(
@@ -110,7 +109,7 @@ fn value_sent_once_is_explained_by_partition() {
 
 #[test]
 fn stale_reads_explain_gap_without_citing_adds() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let args = "-w g-counter --node-count 3 --time-limit 5 --rate 20 --seed 2";
 
     let run = run(&env, &format!("{args} --bin {NODES_DIR}/stale_counter.py"));
@@ -122,9 +121,7 @@ fn stale_reads_explain_gap_without_citing_adds() {
 
 #[test]
 fn failed_write_is_not_blamed_for_earlier_read() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     let check = format!("check {NODES_DIR}/blames-a-later-write.edn --model register");
 
     let violation = &env.run_json(&check)["violations"][0];
@@ -141,7 +138,7 @@ fn failed_write_is_not_blamed_for_earlier_read() {
 
 #[test]
 fn reports_missing_newline() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let expected = "n0 wrote a message without a newline:";
 
     for flags in ["", "--time real --init-timeout 1500"] {
@@ -152,9 +149,7 @@ fn reports_missing_newline() {
 
 #[test]
 fn color_codes_are_stripped_from_stderr() {
-    let Some(env) = TestEnv::with_any_clock() else {
-        return;
-    };
+    let env = require!(TestEnv::with_any_clock());
     let command = format!("splitbrain {ECHO_ARGS} --bin {NODES_DIR}/coloured_error.py");
 
     let report = env.assert_exits(&command, 1).stdout;
@@ -176,7 +171,7 @@ for number, line in enumerate(sys.stdin):
         body["echo"] = "wrong"
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": body}), flush=True)
 "#;
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     env.write("node.py", NODE);
 
     let run = env.run_json(&format!("{ECHO_ARGS} --bin ./node.py"));
@@ -209,9 +204,7 @@ fn report_for_bug(env: &TestEnv, bug: &Bug) -> String {
 /// Samples every eighth bug in the zoo, or all of them if `EXPLANATION_RUNS` is set.
 #[test]
 fn median_failure_report_is_short() {
-    let Some(env) = TestEnv::with_exact_replay() else {
-        return;
-    };
+    let env = require!(TestEnv::with_exact_replay());
     let is_exhaustive = std::env::var_os("EXPLANATION_RUNS").is_some();
     let step = if is_exhaustive { 1 } else { 8 };
     let bugs = nodes::NODES
@@ -237,7 +230,7 @@ fn median_failure_report_is_short() {
 
 #[test]
 fn exception_is_quoted_verbatim_even_if_it_resembles_a_fault() {
-    let Some(env) = TestEnv::new() else { return };
+    let env = require!(TestEnv::new());
     let code = "raise ValueError(\"quorum: one: n1\")";
     let flags = ECHO_ARGS.trim_start_matches("test ");
 

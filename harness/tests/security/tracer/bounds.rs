@@ -1,5 +1,6 @@
 //! Checks that a node can neither block the tracer nor make it hold more and more.
 
+use support::require;
 use vtime::ProgramFault;
 
 use super::{assert_passes, assert_stopped_for, attacker, limited_run};
@@ -57,9 +58,7 @@ assert 0 < sum(map(os.path.getsize, filter(os.path.exists, stubs))) < 5 << 20",
 
 #[test]
 fn nested_renames_need_little_memory() {
-    let Some(node) = attacker(NESTED_RENAMES) else {
-        return;
-    };
+    let node = require!(attacker(NESTED_RENAMES));
 
     limited_run(&node)
         .flag("--nemesis", "power")
@@ -79,7 +78,7 @@ listings = []
 while True:
     listings.append(os.scandir())
     next(listings[-1])";
-    let Some(node) = attacker(code) else { return };
+    let node = require!(attacker(code));
 
     let outcome = limited_run(&node).flag("--memory-limit", "64").output();
 

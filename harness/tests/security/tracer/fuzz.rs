@@ -1,7 +1,7 @@
 //! Runs a node that makes random system calls. See `fuzzer.c`.
 
 use support::test_env::TestEnv;
-use support::{CommandExt, Output, host, is_nightly};
+use support::{CommandExt, Output, host, is_nightly, require};
 
 use super::unprivileged_splitbrain;
 use crate::virtual_time::restricted::AS_NOBODY;
@@ -45,12 +45,8 @@ fn cluster_with_power_loss() {
 /// Runs the fuzzer once, or at night until it has made a quarter of two million calls.
 #[expect(clippy::print_stdout, reason = "the nightly job shows the count")]
 fn fuzz(args: &str, first_seed: u64) {
-    let Some(env) = TestEnv::with_tools(&["cc", "setpriv", "prlimit"]) else {
-        return;
-    };
-    if !host::require_unprivileged_sandbox() {
-        return;
-    }
+    let env = require!(TestEnv::with_tools(&["cc", "setpriv", "prlimit"]));
+    require!(host::unprivileged_sandbox());
 
     env.write("app/scenario.toml", SCENARIO);
     env.assert_succeeds("cc -O1 -w -pthread -o app/fuzzer $FIXTURES/fuzzer/fuzzer.c");

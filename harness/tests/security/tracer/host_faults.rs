@@ -7,7 +7,7 @@ use nix::unistd::Pid;
 use serde_json::Value;
 use support::proc::{find_pids_by_arg, poll_until};
 use support::test_env::TestEnv;
-use support::{CommandExt, host};
+use support::{CommandExt, host, require};
 use vtime::HostFault;
 
 use super::{attacker, limited_run, unprivileged_splitbrain};
@@ -22,9 +22,7 @@ fn assert_host_fault(document: &Value, fault: HostFault) {
 /// Runs a node, and kills its process that calls `offer()`.
 fn assert_kill_is_noticed(code: &str) {
     let code = format!("def offer(): libc.prctl(15, b'victim')\n{code}");
-    let Some(mut node) = attacker(&code) else {
-        return;
-    };
+    let mut node = require!(attacker(&code));
     let marker = format!(
         "marker-{}",
         node.dir().file_name().expect("a name").display()
@@ -105,9 +103,7 @@ os.fork()",
 #[test]
 fn self_inflicted_failure_is_a_verdict() {
     for code in SELF_INFLICTED {
-        let Some(node) = attacker(&format!("{code}\ntime.sleep(0.1)\nos._exit(1)")) else {
-            return;
-        };
+        let node = require!(attacker(&format!("{code}\ntime.sleep(0.1)\nos._exit(1)")));
 
         let outcome = limited_run(&node).output();
 
@@ -118,12 +114,8 @@ fn self_inflicted_failure_is_a_verdict() {
 
 #[test]
 fn machine_without_free_processes() {
-    if !host::require_root() {
-        return;
-    }
-    let Some(env) = TestEnv::with_tools(&["setpriv", "prlimit"]) else {
-        return;
-    };
+    require!(host::root());
+    let env = require!(TestEnv::with_tools(&["setpriv", "prlimit"]));
     env.write(
         "app/node.sh",
         "#!/bin/sh\nfor i in $(seq 500); do sleep 9 & done",

@@ -8,7 +8,7 @@ mod host_faults;
 use support::program::{Program, python_node};
 use support::run::{RunBuilder, RunOutput};
 use support::test_env::TestEnv;
-use support::{binary, host};
+use support::{Skip, binary, host, require};
 
 /// A command prefix that ends a harness which hangs or keeps growing.
 const OUTER_LIMITS: &[&str] = &["timeout", "-sKILL", "600", "prlimit", "--data=1000000000"];
@@ -18,11 +18,9 @@ import ctypes, errno, fcntl, mmap, resource, socket, struct, threading
 libc = ctypes.CDLL(None, use_errno=True)
 def on(m): echo(m)";
 
-/// Creates an echo node that first executes `code`, or reports a skipped test.
-fn attacker(code: &str) -> Option<Program> {
-    if !host::require_virtual_time() {
-        return None;
-    }
+/// Creates an echo node that first executes `code`.
+fn attacker(code: &str) -> Result<Program, Skip> {
+    host::virtual_time()?;
     python_node(&format!("{IMPORTS}\n{code}"))
 }
 
@@ -35,9 +33,8 @@ fn limited_run(node: &Program) -> RunBuilder<'_> {
 
 /// Asserts that a node passes after executing `code`, which makes its own assertions.
 fn assert_passes(code: &str) {
-    if let Some(node) = attacker(code) {
-        limited_run(&node).output().assert_valid();
-    }
+    let node = require!(attacker(code));
+    limited_run(&node).output().assert_valid();
 }
 
 /// Asserts that a run was stopped for `fault`, and that the machine is not blamed.

@@ -8,7 +8,7 @@ pub mod proc;
 pub mod program;
 pub mod run;
 pub mod sample;
-pub mod skip;
+mod skip;
 pub mod test_env;
 
 use std::fmt;
@@ -19,6 +19,8 @@ use std::sync::OnceLock;
 
 use nix::sys::signal::{SigHandler, Signal, signal};
 use serde_json::Value;
+
+pub use skip::Skip;
 
 /// Returns the root of the repository.
 pub fn repo_root() -> &'static Path {
@@ -156,31 +158,4 @@ impl fmt::Display for Output {
             self.exit_code, self.stdout, self.stderr
         )
     }
-}
-
-/// Returns the path of the Python interpreter, or reports a skipped test if there is none.
-///
-/// The path bypasses `python3` on `PATH`, which may be a wrapper that is slow to start.
-pub fn require_python() -> Option<&'static str> {
-    static INTERPRETER: OnceLock<Option<String>> = OnceLock::new();
-    let interpreter = INTERPRETER.get_or_init(find_python).as_deref();
-    if interpreter.is_none() {
-        skip::report("python3 is not installed");
-    }
-    interpreter
-}
-
-/// Asks `python3` for the path of its executable.
-fn find_python() -> Option<String> {
-    let output = Command::new("python3")
-        .args(["-c", "import sys; print(sys.executable)"])
-        .output()
-        .ok()?;
-
-    let stdout = String::from_utf8(output.stdout).ok()?;
-    let path = stdout.trim();
-    if path.is_empty() {
-        return None;
-    }
-    Some(path.to_owned())
 }

@@ -28,12 +28,6 @@ pub fn wait_until(description: &str, mut condition: impl FnMut() -> bool) {
     poll_until(description, || condition().then_some(()));
 }
 
-/// Returns whether `/proc` is mounted. If it is not, reports the test as skipped.
-pub fn require_procfs() -> bool {
-    let exists = fs::exists("/proc/self").unwrap_or_default();
-    crate::skip::unless(exists, "there is no /proc")
-}
-
 /// Returns the PIDs of the running processes that have `text` as a command-line argument.
 pub fn find_pids_by_arg(text: &str) -> Vec<u32> {
     fs::read_dir("/proc")

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use tempfile::TempDir;
 
-use crate::{binary, require_python};
+use crate::{Skip, binary, host};
 
 /// A node program and the temporary directory that holds it and its runs.
 pub struct Program {
@@ -91,14 +91,14 @@ for line in sys.stdin:
 "#;
 
 /// Creates a Python node that responds to `init` and passes other messages to the `on(m)` defined
-/// in `functions`. Reports a skipped test and returns `None` if Python is not installed.
-pub fn python_node(functions: &str) -> Option<Program> {
+/// in `functions`.
+pub fn python_node(functions: &str) -> Result<Program, Skip> {
     python_script("node.py", &format!("{PRELUDE}\n{functions}\n{MAIN_LOOP}"))
 }
 
 /// Creates a Python program from `text`, adding only a shebang line.
-pub fn python_script(name: &str, text: &str) -> Option<Program> {
-    let interpreter = require_python()?;
+pub fn python_script(name: &str, text: &str) -> Result<Program, Skip> {
+    let interpreter = host::python()?;
     let source = format!("#!{interpreter}\n{text}");
-    Some(Program::from_source(name, &source))
+    Ok(Program::from_source(name, &source))
 }

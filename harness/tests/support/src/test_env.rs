@@ -7,7 +7,7 @@ use std::process::Command;
 use regex::Regex;
 use serde_json::Value;
 
-use crate::{Output, binary, fixtures_dir, host, repo_root, require_python, skip};
+use crate::{Output, Skip, binary, fixtures_dir, host, repo_root, require};
 
 /// The directory of the handwritten nodes, for use in shell commands.
 pub const NODES_DIR: &str = "$FIXTURES/nodes";
@@ -24,48 +24,39 @@ pub struct TestEnv {
 }
 
 impl TestEnv {
-    /// Creates an environment, or reports a skipped test and returns `None` if Python or virtual
-    /// time is unavailable.
+    /// Creates an environment. Requires Python and virtual time.
     ///
     /// In real time, the runs would take minutes and would not be deterministic.
-    pub fn new() -> Option<Self> {
-        if !host::require_virtual_time() {
-            return None;
-        }
+    pub fn new() -> Result<Self, Skip> {
+        host::virtual_time()?;
         Self::with_any_clock()
     }
 
     /// Like [`Self::new`], for a test that needs fully deterministic runs.
-    pub fn with_exact_replay() -> Option<Self> {
-        if !host::require_exact_replay() {
-            return None;
-        }
+    pub fn with_exact_replay() -> Result<Self, Skip> {
+        host::exact_replay()?;
         Self::with_any_clock()
     }
 
     /// Like [`Self::new`], for a test that does not need virtual time.
-    pub fn with_any_clock() -> Option<Self> {
-        let python = require_python()?;
+    pub fn with_any_clock() -> Result<Self, Skip> {
+        let python = host::python()?;
         let python_dir = Path::new(python).parent().expect("no parent").display();
         let bin_dir = Path::new(binary()).parent().expect("no parent").display();
         let inherited_path = std::env::var("PATH").unwrap_or_default();
 
-        Some(Self {
+        Ok(Self {
             dir: tempfile::tempdir().expect("failed to create a temporary directory"),
             path: format!("{bin_dir}:{python_dir}:{inherited_path}"),
         })
     }
 
-    /// Like [`Self::new`], but also skips the test unless all `programs` are installed.
-    pub fn with_tools(programs: &[&str]) -> Option<Self> {
-        let env = Self::new()?;
+    /// Like [`Self::new`], but also requires all `programs`.
+    pub fn with_tools(programs: &[&str]) -> Result<Self, Skip> {
         for name in programs {
-            if !env.run_shell(&format!("command -v {name}")).is_success() {
-                skip::report(&format!("{name} is not installed"));
-                return None;
-            }
+            host::program(name)?;
         }
-        Some(env)
+        Self::new()
     }
 
     /// Puts the subdirectory `name` at the start of `PATH`.
@@ -173,9 +164,7 @@ impl TestEnv {
     ///
     /// The pages show deterministic runs, so the test is skipped if this machine has none.
     pub fn check_doc_page(&self, page: &str) {
-        if !host::require_exact_replay() {
-            return;
-        }
+        require!(host::exact_replay());
 
         let path = repo_root().join("docs").join(page);
         let original = std::fs::read_to_string(&path).expect("failed to read the page");

@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use serde_json::Value;
-use support::{CommandExt, Output, require_python, splitbrain};
+use support::{CommandExt, Output, host, require, splitbrain};
 
 use super::case::{ExpectedAnomaly, TestCase};
 use super::source::source_code;
@@ -30,9 +30,7 @@ pub(crate) fn assert_all_parallel<T: Sync>(
     items: &[T],
     check: impl Fn(&T) -> Result<(), String> + Sync,
 ) {
-    if require_python().is_none() {
-        return;
-    }
+    require!(host::python());
 
     let next_index = AtomicUsize::new(0);
     let work = || {

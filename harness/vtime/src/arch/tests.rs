@@ -3,35 +3,27 @@
 use std::path::Path;
 use std::process::{Command, Output};
 
-use support::skip;
+use support::{Skip, host, require};
 
 use super::{page, sites};
 use crate::image;
 
-/// Runs a tool and asserts that it succeeds. Returns `None` if it is missing, except in CI.
-pub(super) fn run_tool(command: &mut Command) -> Option<Output> {
-    match command.output() {
-        Ok(output) => {
-            let stderr = String::from_utf8_lossy(&output.stderr);
-            assert!(output.status.success(), "{command:?}: {stderr}");
-            Some(output)
-        }
-        Err(error) => {
-            assert!(std::env::var_os("CI").is_none(), "{command:?}: {error}");
-            skip::report(&format!("{command:?} is not installed"));
-            None
-        }
-    }
+/// Runs a tool and asserts that it succeeds.
+pub(super) fn run_tool(command: &mut Command) -> Output {
+    let output = command.output().expect("failed to run the tool");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{command:?}: {stderr}");
+    output
 }
 
-/// Assembles `source` and returns its `.text` section, or `None` if the tools are missing.
-fn assemble(source: &Path) -> Option<Vec<u8>> {
+/// Assembles `source` and returns its `.text` section.
+fn assemble(source: &Path) -> Result<Vec<u8>, Skip> {
     let directory = tempfile::tempdir().expect("a directory");
     let file = directory.path().join("code");
-    run_tool(Command::new("as").arg(source).arg("-o").arg(&file))?;
+    run_tool(host::program("as")?.arg(source).arg("-o").arg(&file));
     let text_only = ["-O", "binary", "-j", ".text"];
-    run_tool(Command::new("objcopy").args(text_only).arg(&file))?;
-    Some(std::fs::read(&file).expect("failed to read the assembled code"))
+    run_tool(host::program("objcopy")?.args(text_only).arg(&file));
+    Ok(std::fs::read(&file).expect("failed to read the assembled code"))
 }
 
 #[test]
@@ -39,9 +31,7 @@ fn committed_code_matches_assembly_source() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/arch");
     for (name, committed) in [("page.S", page::CODE), ("sites.S", sites::TRAMPOLINE_CODE)] {
         let source = folder.join(std::env::consts::ARCH).join(name);
-        let Some(code) = assemble(&source) else {
-            return;
-        };
+        let code = require!(assemble(&source));
         if std::env::var_os("UPDATE_PAGE").is_some() {
             std::fs::write(source.with_extension("bin"), &code).expect("write failed");
         } else {

@@ -370,9 +370,7 @@ mod tests {
 
     #[test]
     fn probe_fails_under_binary_translation() {
-        if !support::host::require_virtual_time() {
-            return;
-        }
+        support::require!(support::host::virtual_time());
         assert!(probe_with_blocked_requests([u32::MAX; 2], libc::EIO).is_ok());
         // Rosetta rejects both requests that read registers. QEMU rejects every request, including
         // `PTRACE_TRACEME`.

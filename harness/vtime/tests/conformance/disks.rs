@@ -5,6 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use hardware::{FileSystem, LostChange};
+use support::require;
 use vtime::{EventKind, ExitStatus, Progress, Settings, World};
 
 use crate::run::{Program, collect_output};
@@ -94,9 +95,7 @@ fn lose_power(program: &Program, argument: &str, seed: u64) -> Outcome {
 
 #[test]
 fn every_unsynced_change_can_be_undone() {
-    let Some(program) = Program::compile("disk") else {
-        return;
-    };
+    let program = require!(Program::compile("disk"));
     let synchronous = program.command(&[]).directory.join("data/synchronous");
 
     let mut complete_rollbacks = 0;
@@ -123,9 +122,7 @@ fn every_unsynced_change_can_be_undone() {
 
 #[test]
 fn synced_changes_survive() {
-    let Some(program) = Program::compile("disk") else {
-        return;
-    };
+    let program = require!(Program::compile("disk"));
     for seed in 0..4 {
         let outcome = lose_power(&program, "sync", seed);
         assert_eq!(outcome.lost_changes, []);

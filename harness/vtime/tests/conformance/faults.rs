@@ -1,6 +1,7 @@
 //! Tests for the operations on nodes: kill, restart, pause, resume and clock skew.
 
 use hardware::ClockSkew;
+use support::{Skip, require};
 use vtime::{Event, Settings, World};
 
 use crate::run::{
@@ -11,7 +12,7 @@ use crate::run::{
 /// that the results are identical.
 fn run_two_nodes(
     scenario: impl Fn(&mut World, &mut Vec<Event>, &[Program; 2]),
-) -> Option<RunOutput> {
+) -> Result<RunOutput, Skip> {
     let programs = [Program::compile("ticks")?, Program::compile("ticks")?];
     let run_once = || {
         for program in &programs {
@@ -28,7 +29,7 @@ fn run_two_nodes(
     let second = run_once();
     assert_eq!(first, second, "two runs differ");
     assert!(!first.is_nondeterministic, "{:?}", first.diagnostics);
-    Some(first)
+    Ok(first)
 }
 
 /// Returns each line of clock readings that a node printed, with the virtual time of the output in
@@ -56,7 +57,7 @@ fn owned_readings(readings: &[(&str, u64)]) -> Vec<(String, u64)> {
 
 #[test]
 fn killed_node_restarts_in_same_directory() {
-    let Some(output) = run_two_nodes(|world, events, programs| {
+    let output = require!(run_two_nodes(|world, events, programs| {
         run_until(world, events, 150 * NS_PER_MS);
         world.kill(0);
         run_until(world, events, 350 * NS_PER_MS);
@@ -64,9 +65,7 @@ fn killed_node_restarts_in_same_directory() {
             .start(0, &programs[0].command(&[]))
             .expect("the node restarts");
         run_until(world, events, 510 * NS_PER_MS);
-    }) else {
-        return;
-    };
+    }));
     assert_eq!(
         clock_readings(&output, 0),
         owned_readings(&[("100 100", 100), ("450 450", 450)])
@@ -91,15 +90,13 @@ fn killed_node_restarts_in_same_directory() {
 
 #[test]
 fn timers_keep_running_while_node_is_paused() {
-    let Some(output) = run_two_nodes(|world, events, _| {
+    let output = require!(run_two_nodes(|world, events, _| {
         run_until(world, events, 150 * NS_PER_MS);
         world.pause(0);
         run_until(world, events, 430 * NS_PER_MS);
         world.resume(0);
         run_until(world, events, 610 * NS_PER_MS);
-    }) else {
-        return;
-    };
+    }));
 
     let expected = [("100 100", 100), ("430 430", 430), ("530 530", 530)];
     assert_eq!(clock_readings(&output, 0), owned_readings(&expected));
@@ -112,7 +109,7 @@ fn timers_keep_running_while_node_is_paused() {
 
 #[test]
 fn clock_skew_affects_only_one_node() {
-    let Some(output) = run_two_nodes(|world, events, _| {
+    let output = require!(run_two_nodes(|world, events, _| {
         run_until(world, events, 150 * NS_PER_MS);
         let skew = |offset_ns, drift_ppm| ClockSkew {
             offset_ns,
@@ -123,9 +120,7 @@ fn clock_skew_affects_only_one_node() {
         // The node's clocks run 25% fast, so a 100 ms sleep ends after 80 ms.
         world.set_clock_skew(0, skew(0, 250_000), 250 * NS_PER_MS);
         run_until(world, events, 510 * NS_PER_MS);
-    }) else {
-        return;
-    };
+    }));
 
     let expected = [
         ("100 100", 100),
@@ -143,9 +138,7 @@ fn clock_skew_affects_only_one_node() {
 
 #[test]
 fn remaining_times_follow_the_process_clock() {
-    let Some(program) = Program::compile("remaining") else {
-        return;
-    };
+    let program = require!(Program::compile("remaining"));
     for drift_ppm in [0, 250_000] {
         let mut world = start_world(&Settings::default(), &[program.command(&[])]);
         let skew = ClockSkew {

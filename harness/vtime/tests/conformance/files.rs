@@ -4,6 +4,7 @@ use std::path::Path;
 
 use sandbox::Layers;
 use support::host::{self, Feature};
+use support::require;
 use vtime::{Settings, World};
 
 use crate::run::{MAX_DURATION_NS, assert_conforms, collect_output, command, run_until};
@@ -22,9 +23,8 @@ fn shared_memory_names_are_private_to_node() {
 
 #[test]
 fn program_is_not_root_and_owns_its_files() {
-    if !host::require_virtual_time() || !host::require(Feature::Namespaces) {
-        return;
-    }
+    require!(host::virtual_time());
+    require!(host::feature(Feature::Namespaces));
     // The tracer emulates the `stat` of the shell, and the kernel executes the `statx` of `stat`.
     let script = r#"touch file; [ "$(id -u)" != 0 ] && [ -O file ] && [ -G . ] &&
         [ "$(stat -c %u file)" = "$(id -u)" ] && echo ok"#;

@@ -1,6 +1,6 @@
 //! Tests that Go programs stay responsive although their monitor thread sleeps longer.
 
-use support::host;
+use support::{host, require};
 use vtime::{EventKind, SchedulingPolicy, Settings};
 
 use crate::run::{NS_PER_MS, Program, collect_output, run_until, start_world};
@@ -60,9 +60,7 @@ fn measure(
 #[test]
 fn messages_cause_few_wake_ups() {
     const MESSAGES: usize = 500;
-    let Some(program) = Program::compile_go("goroutines") else {
-        return;
-    };
+    let program = require!(Program::compile_go("goroutines"));
     let commands = ["echo"; MESSAGES];
     let slices = measure(&program, &Settings::default(), &commands, NS_PER_MS).slices;
     // The reader, the monitor and a worker run once each.
@@ -71,12 +69,8 @@ fn messages_cause_few_wake_ups() {
 
 #[test]
 fn goroutines_run_promptly_and_deterministically() {
-    if !host::require_exact_replay() {
-        return;
-    }
-    let Some(program) = Program::compile_go("goroutines") else {
-        return;
-    };
+    require!(host::exact_replay());
+    let program = require!(Program::compile_go("goroutines"));
     let commands = ["echo", "block", "echo", "sleep", "collect"].repeat(20);
 
     let fair = SchedulingPolicy::Fair;
@@ -112,9 +106,7 @@ fn goroutines_run_promptly_and_deterministically() {
 
 #[test]
 fn busy_goroutines_are_preempted() {
-    let Some(program) = Program::compile_go("goroutines") else {
-        return;
-    };
+    let program = require!(Program::compile_go("goroutines"));
     let commands = ["echo", "spin"].repeat(20);
     // `measure` fails if a response does not arrive within the interval.
     measure(&program, &Settings::default(), &commands, 50 * NS_PER_MS);
@@ -122,9 +114,7 @@ fn busy_goroutines_are_preempted() {
 
 #[test]
 fn timers_cause_one_wake_up_each() {
-    let Some(program) = Program::compile_go("goroutines") else {
-        return;
-    };
+    let program = require!(Program::compile_go("goroutines"));
     for schedule in [SchedulingPolicy::Fair, EXPLORE] {
         let settings = Settings {
             schedule,

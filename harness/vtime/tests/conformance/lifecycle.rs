@@ -1,5 +1,6 @@
 //! Tests for fork, exec and exit.
 
+use support::require;
 use vtime::ExitStatus;
 
 use crate::run::{assert_conforms, run_in_all_modes};
@@ -11,9 +12,7 @@ fn parent_observes_child_exits() {
 
 #[test]
 fn exec_from_thread_takes_over_process() {
-    let Some(output) = run_in_all_modes("execs", &[]) else {
-        return;
-    };
+    let output = require!(run_in_all_modes("execs", &[]));
     assert_eq!(output.stdout(0), "same pid 1, tid 1\n");
     assert_eq!(
         output.exit_time_and_status(0),
@@ -23,9 +22,7 @@ fn exec_from_thread_takes_over_process() {
 
 #[test]
 fn crash_is_reported() {
-    let Some(output) = run_in_all_modes("crash", &[]) else {
-        return;
-    };
+    let output = require!(run_in_all_modes("crash", &[]));
     assert_eq!(output.stdout(0), "now\n");
     assert_eq!(
         output.exit_time_and_status(0),

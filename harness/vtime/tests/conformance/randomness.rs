@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use support::host;
+use support::{host, require};
 use vtime::{SchedulingPolicy, Settings};
 
 use crate::run::{Program, run_in_all_modes, run_twice};
@@ -16,15 +16,9 @@ fn line<'a>(text: &'a str, prefix: &str) -> &'a str {
 
 #[test]
 fn seed_determines_all_randomness() {
-    if !host::require_exact_replay() {
-        return;
-    }
-    let Some(output) = run_in_all_modes("chance", &[]) else {
-        return;
-    };
-    let Some(program) = Program::compile("chance") else {
-        return;
-    };
+    require!(host::exact_replay());
+    let output = require!(run_in_all_modes("chance", &[]));
+    let program = require!(Program::compile("chance"));
     let other_settings = Settings {
         seed: 1,
         visible_cpus: 4,
@@ -72,9 +66,7 @@ fn seed_determines_all_randomness() {
 
 #[test]
 fn schedule_determines_thread_interleaving() {
-    let Some(program) = Program::compile("race") else {
-        return;
-    };
+    let program = require!(Program::compile("race"));
     let order = |schedule| {
         let settings = Settings {
             schedule,

@@ -5,7 +5,7 @@ use std::ffi::CString;
 use std::path::{Path, PathBuf};
 use std::process;
 
-use support::{host, skip};
+use support::{Skip, host, require};
 use tempfile::TempDir;
 use vtime::{Command, Event, EventKind, ExitStatus, Progress, SchedulingPolicy, Settings, World};
 
@@ -25,9 +25,8 @@ pub(crate) struct Program {
 }
 
 impl Program {
-    /// Compiles `programs/NAME.c`. Marks the test as skipped and returns `None` if the host has no
-    /// C compiler or does not support virtual time.
-    pub(crate) fn compile(name: &str) -> Option<Self> {
+    /// Compiles `programs/NAME.c`. Requires a C compiler and virtual time.
+    pub(crate) fn compile(name: &str) -> Result<Self, Skip> {
         let headers = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/arch");
         Self::build("cc", |cc, executable| {
             cc.args(["-O1", "-w", "-pthread", "-I"])
@@ -39,8 +38,8 @@ impl Program {
         })
     }
 
-    /// Compiles `programs/NAME.go`, or skips the test like [`Program::compile`].
-    pub(crate) fn compile_go(name: &str) -> Option<Self> {
+    /// Compiles `programs/NAME.go`. Requires Go and virtual time.
+    pub(crate) fn compile_go(name: &str) -> Result<Self, Skip> {
         Self::build("go", |go, executable| {
             go.args(["build", "-o"])
                 .arg(executable)
@@ -48,25 +47,19 @@ impl Program {
         })
     }
 
-    fn build(compiler: &str, add_args: impl FnOnce(&mut process::Command, &Path)) -> Option<Self> {
-        if !host::require_virtual_time() {
-            return None;
-        }
+    fn build(
+        compiler: &str,
+        add_args: impl FnOnce(&mut process::Command, &Path),
+    ) -> Result<Self, Skip> {
+        host::virtual_time()?;
 
         let directory = tempfile::tempdir().expect("a directory");
-        let mut command = process::Command::new(compiler);
+        let mut command = host::program(compiler)?;
         add_args(&mut command, &directory.path().join("program"));
-        match command.output() {
-            Ok(output) => {
-                let stderr = String::from_utf8_lossy(&output.stderr);
-                assert!(output.status.success(), "{stderr}");
-                Some(Self { directory })
-            }
-            Err(error) => {
-                skip::report(&format!("{compiler}: {error}"));
-                None
-            }
-        }
+        let output = command.output().expect("failed to run the compiler");
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success(), "{stderr}");
+        Ok(Self { directory })
     }
 
     /// Removes a file from the program's directory, if it exists.
@@ -223,9 +216,8 @@ pub(crate) fn run_twice(settings: &Settings, command: &Command) -> RunOutput {
 }
 
 /// Runs a program with the default settings, with `force_injected_polls` and with two random
-/// schedules, and asserts that the results agree. Returns the output under the default settings, or
-/// `None` if the test is skipped.
-pub(crate) fn run_in_all_modes(name: &str, args: &[&str]) -> Option<RunOutput> {
+/// schedules, and asserts that the results agree. Returns the output under the default settings.
+pub(crate) fn run_in_all_modes(name: &str, args: &[&str]) -> Result<RunOutput, Skip> {
     let program = Program::compile(name)?;
     let command = program.command(args);
     let output = run_twice(&Settings::default(), &command);
@@ -269,15 +261,13 @@ pub(crate) fn run_in_all_modes(name: &str, args: &[&str]) -> Option<RunOutput> {
             "stalls {seed}"
         );
     }
-    Some(output)
+    Ok(output)
 }
 
 /// Asserts that a program writes its expected output in all modes, exits with code 0 and causes no
 /// nondeterminism.
 pub(crate) fn assert_conforms(name: &str) {
-    let Some(output) = run_in_all_modes(name, &[]) else {
-        return;
-    };
+    let output = require!(run_in_all_modes(name, &[]));
     assert_eq!(output.stdout(0), expected_stdout(name), "{output:?}");
     assert_eq!(output.exit_status(0), Some(ExitStatus::Code(0)));
     assert!(!output.is_nondeterministic, "{:?}", output.diagnostics);

@@ -6,7 +6,7 @@ use std::os::unix::net::{UnixDatagram, UnixListener};
 use std::path::Path;
 
 use sandbox::{Access, Layers, Policy, Sandbox, View};
-use support::host;
+use support::{host, require};
 use vtime::{EventKind, ExitStatus, SchedulingPolicy, Settings, SocketEvent, World};
 
 use crate::relay::Relay;
@@ -65,9 +65,7 @@ fn run_pair(
 }
 
 fn assert_tcp_conforms(settings: &Settings) {
-    let Some(program) = Program::compile("sockets") else {
-        return;
-    };
+    let program = require!(Program::compile("sockets"));
     let output = run_pair(&program, settings, None, &["client"]);
     assert_eq!(output.stdout(1), expected_stdout("sockets"));
     assert_eq!(output.diagnostics, [""; 0]);
@@ -100,9 +98,7 @@ fn tcp_conforms_under_random_schedule() {
 
 #[test]
 fn tcp_works_in_a_sandbox() {
-    let Some(program) = Program::compile("sockets") else {
-        return;
-    };
+    let program = require!(Program::compile("sockets"));
     let mut partial = Layers::probe();
     partial.namespaces = false;
     for layers in [Layers::probe(), partial] {
@@ -120,9 +116,7 @@ fn tcp_works_in_a_sandbox() {
 
 #[test]
 fn traffic_cannot_leave_the_network() {
-    let Some(program) = Program::compile("sockets") else {
-        return;
-    };
+    let program = require!(Program::compile("sockets"));
 
     let directory = tempfile::tempdir().unwrap();
     let stream_path = directory.path().join("stream");
@@ -156,9 +150,7 @@ fn traffic_cannot_leave_the_network() {
 
 #[test]
 fn nodes_on_one_host_share_its_ports() {
-    let Some(program) = Program::compile("shared_host") else {
-        return;
-    };
+    let program = require!(Program::compile("shared_host"));
     let mut relay = Relay::new(&Settings::default(), &[&[0, 1], &[2]]);
     for (node, role) in ["first", "second", "remote"].into_iter().enumerate() {
         let command = program.command(&[role]);
@@ -193,12 +185,8 @@ fn nodes_on_one_host_share_its_ports() {
 
 #[test]
 fn go_http_client_reaches_go_server() {
-    if !host::require_exact_replay() {
-        return;
-    }
-    let Some(program) = Program::compile_go("http") else {
-        return;
-    };
+    require!(host::exact_replay());
+    let program = require!(Program::compile_go("http"));
     let output = run_pair(&program, &Settings::default(), None, &["client"]);
     let expected = "10.0.0.2 sent 5 bytes\n10.0.0.2 sent 3000000 bytes\nfd00::2 sent 0 bytes\n";
     assert_eq!(output.stdout(1), expected);

@@ -1,7 +1,7 @@
 //! Tests that behavior that virtual time does not model is reported by name, and that no program
 //! can hang a world.
 
-use support::host;
+use support::{Skip, host, require};
 use vtime::{ExitStatus, Settings};
 
 use crate::run::{
@@ -10,7 +10,7 @@ use crate::run::{
 
 /// Runs one scenario of `outside.c` twice, for up to 60 virtual seconds, and asserts that the runs
 /// are identical.
-fn run_scenario(scenario: &str) -> Option<RunOutput> {
+fn run_scenario(scenario: &str) -> Result<RunOutput, Skip> {
     let program = Program::compile("outside")?;
     let run_once = || {
         program.remove_file("lock");
@@ -24,23 +24,19 @@ fn run_scenario(scenario: &str) -> Option<RunOutput> {
     let first = run_once();
     let second = run_once();
     assert_eq!(first, second, "two runs differ");
-    Some(first)
+    Ok(first)
 }
 
 #[test]
 fn waits_for_lock_held_by_another_process() {
-    let Some(output) = run_scenario("lock") else {
-        return;
-    };
+    let output = require!(run_scenario("lock"));
     assert_eq!(output.stdout(0), "locked after a while\n");
     assert_eq!(output.diagnostics, [""; 0]);
 }
 
 #[test]
 fn fifo_without_writer_does_not_hang() {
-    let Some(output) = run_scenario("named pipe") else {
-        return;
-    };
+    let output = require!(run_scenario("named pipe"));
     assert_eq!(output.stdout(0), "");
     assert_eq!(output.exit_time_and_status(0), None);
     assert_eq!(output.diagnostics, [""; 0]);
@@ -48,9 +44,7 @@ fn fifo_without_writer_does_not_hang() {
 
 #[test]
 fn unmodeled_blocking_call_is_reported() {
-    let Some(output) = run_scenario("splice") else {
-        return;
-    };
+    let output = require!(run_scenario("splice"));
     assert_eq!(output.stdout(0), "");
     assert!(output.is_nondeterministic);
     insta::assert_snapshot!(
@@ -61,17 +55,13 @@ fn unmodeled_blocking_call_is_reported() {
 
 #[test]
 fn retry_backoff_restarts_for_each_blocked_call() {
-    let Some(output) = run_scenario("backoff") else {
-        return;
-    };
+    let output = require!(run_scenario("backoff"));
     assert_eq!(output.stdout(0), "splice: 1, 2 ms\n".repeat(3));
 }
 
 #[test]
 fn spinning_thread_is_preempted() {
-    let Some(output) = run_scenario("compute") else {
-        return;
-    };
+    let output = require!(run_scenario("compute"));
     assert_eq!(output.stdout(0), "the other thread had its turn\n");
     assert_eq!(output.exit_status(0), Some(ExitStatus::Code(0)));
     let [diagnostic] = &output.diagnostics[..] else {
@@ -82,9 +72,7 @@ fn spinning_thread_is_preempted() {
 
 #[test]
 fn pi_futex_fails_and_is_reported() {
-    let Some(output) = run_scenario("priority") else {
-        return;
-    };
+    let output = require!(run_scenario("priority"));
     assert_eq!(output.stdout(0), "ENOSYS\n");
     insta::assert_snapshot!(
         output.diagnostics.join("\n"),
@@ -94,9 +82,7 @@ fn pi_futex_fails_and_is_reported() {
 
 #[test]
 fn external_file_is_reported_unless_removed() {
-    let Some(program) = Program::compile("outside") else {
-        return;
-    };
+    let program = require!(Program::compile("outside"));
     let directory = tempfile::tempdir().expect("a directory");
     let path = directory.path().join("file");
     let path = path.to_str().expect("the path is UTF-8");
@@ -125,9 +111,7 @@ fn external_file_is_reported_unless_removed() {
 fn shell_wrappers_run_deterministically() {
     use ExitStatus::{Code, Signal};
 
-    if !host::require_virtual_time() {
-        return;
-    }
+    require!(host::virtual_time());
     for (script, status, exit_ms) in [
         ("exec sleep 1", Code(0), 1000),
         ("sleep 1; exit 3", Code(3), 1000),

@@ -1,6 +1,7 @@
 //! Tests for blocking on sleeps, threads, timers, file descriptors and signals.
 
 use support::host::{self, Feature};
+use support::{Skip, require};
 use vtime::{EventKind, Settings};
 
 use crate::run::{
@@ -9,9 +10,7 @@ use crate::run::{
 
 #[test]
 fn clocks_are_consistent_and_monotonic() {
-    if !host::require_exact_replay() {
-        return;
-    }
+    require!(host::exact_replay());
     assert_conforms("clocks");
 }
 
@@ -31,18 +30,14 @@ fn patched_call_sites_are_transparent() {
 }
 
 /// Without `pidfd_getfd`, every write stops the program, which costs virtual time.
-fn require_buffered_writes() -> bool {
-    host::require(Feature::PidfdGetfd)
+fn buffered_writes() -> Result<(), Skip> {
+    host::feature(Feature::PidfdGetfd)
 }
 
 #[test]
 fn bytewise_writes_cause_few_traps() {
-    if !require_buffered_writes() {
-        return;
-    }
-    let Some(program) = Program::compile("letters") else {
-        return;
-    };
+    require!(buffered_writes());
+    let program = require!(Program::compile("letters"));
     let mut world = start_world(&Settings::default(), &[program.command(&[])]);
     let mut events = Vec::new();
     run_until(&mut world, &mut events, MAX_DURATION_NS);
@@ -78,12 +73,8 @@ fn large_write_blocks_on_full_pipe() {
 
 #[test]
 fn small_writes_block_on_full_pipe() {
-    if !require_buffered_writes() {
-        return;
-    }
-    let Some(program) = Program::compile("rooms") else {
-        return;
-    };
+    require!(buffered_writes());
+    let program = require!(Program::compile("rooms"));
     let output = run_twice(&Settings::default(), &program.command(&[]));
     assert_eq!(output.stdout(0), expected_stdout("rooms"));
     assert!(!output.is_nondeterministic, "{:?}", output.diagnostics);

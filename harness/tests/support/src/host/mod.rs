@@ -1,21 +1,21 @@
-//! Skips tests that need an optional feature of the host. `.ci/restricted` runs the tests without
-//! each of these features.
+//! The prerequisites that tests pass to [`require!`](crate::require): optional features of the
+//! host, and installed programs. `.ci/restricted` runs the tests without each of the features.
 //!
 //! This module asks the kernel, and never Splitbrain. If Splitbrain cannot use a feature that the
 //! host has, the tests must fail.
-//!
-//! Each `require_*` function returns whether the host qualifies. If it does not, the function
-//! reports the test as skipped.
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
 mod linux;
 
 use std::env::consts::ARCH;
+use std::path::Path;
+use std::process::Command;
+use std::sync::OnceLock;
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
 pub use linux::has;
 
-use crate::skip;
+use crate::Skip;
 
 /// An optional feature of the kernel.
 #[derive(Clone, Copy)]
@@ -54,12 +54,12 @@ pub fn is_root() -> bool {
 }
 
 /// Requires that the tests run as root.
-pub fn require_root() -> bool {
-    skip::unless(is_root(), "it needs root")
+pub fn root() -> Result<(), Skip> {
+    Skip::unless(is_root(), "it needs root")
 }
 
 /// Requires a single feature.
-pub fn require(feature: Feature) -> bool {
+pub fn feature(feature: Feature) -> Result<(), Skip> {
     let reason = match feature {
         Feature::Ptrace => "ptrace is unavailable",
         Feature::Seccomp => "seccomp is unavailable",
@@ -72,30 +72,75 @@ pub fn require(feature: Feature) -> bool {
         Feature::LandlockForSignals => "it needs Linux 6.12",
         Feature::NamespacedPidMax => "it needs Linux 6.14",
     };
-    skip::unless(has(feature), reason)
+    Skip::unless(has(feature), reason)
 }
 
 /// Requires the features that virtual time needs.
-pub fn require_virtual_time() -> bool {
+pub fn virtual_time() -> Result<(), Skip> {
     let is_supported_cpu = matches!(ARCH, "x86_64" | "aarch64");
-    skip::unless(is_supported_cpu, "virtual time does not support this CPU")
-        && require(Feature::Ptrace)
-        && require(Feature::Seccomp)
+    Skip::unless(is_supported_cpu, "virtual time does not support this CPU")?;
+    feature(Feature::Ptrace)?;
+    feature(Feature::Seccomp)
 }
 
 /// Requires the features that make runs fully deterministic.
-pub fn require_exact_replay() -> bool {
-    require_virtual_time() && require(Feature::AslrControl) && require(Feature::TscFaulting)
+pub fn exact_replay() -> Result<(), Skip> {
+    virtual_time()?;
+    feature(Feature::AslrControl)?;
+    feature(Feature::TscFaulting)
 }
 
 /// Requires the features of a full sandbox for the current user.
-pub fn require_full_sandbox() -> bool {
-    require(Feature::Seccomp)
-        && require(Feature::Namespaces)
-        && (!is_root() || require(Feature::NamespacedPidMax))
+pub fn full_sandbox() -> Result<(), Skip> {
+    feature(Feature::Seccomp)?;
+    feature(Feature::Namespaces)?;
+    if is_root() {
+        feature(Feature::NamespacedPidMax)?;
+    }
+    Ok(())
 }
 
 /// Requires the features of a full sandbox for a user other than root.
-pub fn require_unprivileged_sandbox() -> bool {
-    require(Feature::Seccomp) && require(Feature::UnprivilegedNamespaces)
+pub fn unprivileged_sandbox() -> Result<(), Skip> {
+    feature(Feature::Seccomp)?;
+    feature(Feature::UnprivilegedNamespaces)
+}
+
+/// Requires that `/proc` is mounted.
+pub fn procfs() -> Result<(), Skip> {
+    Skip::unless(Path::new("/proc/self").exists(), "there is no /proc")
+}
+
+/// Requires a program, given as an absolute path or as a name on `PATH`. Returns a command for it.
+pub fn program(name: &str) -> Result<Command, Skip> {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    if std::env::split_paths(&path).any(|dir| dir.join(name).is_file()) {
+        Ok(Command::new(name))
+    } else {
+        Err(Skip::not_installed(name))
+    }
+}
+
+/// Requires Python, and returns the path of the interpreter.
+///
+/// The path bypasses `python3` on `PATH`, which may be a wrapper that is slow to start.
+pub fn python() -> Result<&'static str, Skip> {
+    static INTERPRETER: OnceLock<Option<String>> = OnceLock::new();
+    let interpreter = INTERPRETER.get_or_init(find_python).as_deref();
+    interpreter.ok_or_else(|| Skip::not_installed("python3"))
+}
+
+/// Asks `python3` for the path of its executable.
+fn find_python() -> Option<String> {
+    let output = Command::new("python3")
+        .args(["-c", "import sys; print(sys.executable)"])
+        .output()
+        .ok()?;
+
+    let stdout = String::from_utf8(output.stdout).ok()?;
+    let path = stdout.trim();
+    if path.is_empty() {
+        return None;
+    }
+    Some(path.to_owned())
 }

@@ -10,6 +10,7 @@ use std::path::Path;
 
 use hardware::{DiskFault, DiskMode, FileSystem};
 use serde::Deserialize;
+use support::require;
 use vtime::{Command, Event, EventKind, Settings, World};
 
 use crate::run::{NS_PER_MS, Program, run_until, start_world};
@@ -207,9 +208,7 @@ fn find_false_loss(program: &Program, answer: &Answer) -> Option<String> {
 }
 
 fn assert_no_differences(find_difference: fn(&Program, &Answer) -> Option<String>) {
-    let Some(program) = Program::compile("sequence") else {
-        return;
-    };
+    let program = require!(Program::compile("sequence"));
     let mut differences = Vec::new();
     for answer in read_answers() {
         if let Some(difference) = find_difference(&program, &answer) {

@@ -2,6 +2,8 @@
 
 use std::process::Command;
 
+use support::{host, require};
+
 use crate::arch::tests::run_tool;
 use crate::image::page::{PageState, build};
 
@@ -55,16 +57,14 @@ fn page_functions_behave_like_the_vdso() {
     };
     std::fs::write(path("page"), &build(state, &offsets)[..]).expect("failed to write the page");
 
-    let mut cc = Command::new("cc");
+    let mut cc = require!(host::program("cc"));
     cc.arg("-O1")
         .arg(path("caller.c"))
         .arg("-o")
         .arg(path("caller"));
-    if run_tool(&mut cc).is_none() {
-        return;
-    }
+    run_tool(&mut cc);
 
-    let output = run_tool(Command::new(path("caller")).arg(path("page"))).expect("failed to run");
+    let output = run_tool(Command::new(path("caller")).arg(path("page")));
     let expected = "0 0 1700000000.500001000\n\
                     1 0 1700000001.500001001\n\
                     4 0 1700000004.500002000\n\
