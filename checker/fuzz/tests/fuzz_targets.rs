@@ -1,16 +1,12 @@
 //! Runs the invariant checks of the fuzz targets as property tests on random bytes.
 
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 
 fn any_bytes() -> impl Strategy<Value = Vec<u8>> {
     prop::collection::vec(any::<u8>(), 0..100)
 }
 
 proptest! {
-    // The fuzzer looks for new cases. This test must give the same result each time.
-    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..Default::default() })]
-
     #[test]
     fn parsers_handle_arbitrary_bytes(bytes in any_bytes()) {
         checker_fuzz::fuzz_json_lines(&bytes);

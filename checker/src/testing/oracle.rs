@@ -1,6 +1,9 @@
 //! Test support for the fast paths and the search: small random histories and a brute-force
 //! linearizability oracle.
 
+use std::ops::Range;
+
+use proptest::test_runner::{Config, RngSeed};
 use rand::{Rng, RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use rustc_hash::FxHashSet;
@@ -11,12 +14,20 @@ use crate::linearizability::Model;
 /// The seeded random number generator for test histories.
 pub(crate) type SeededRng = ChaCha8Rng;
 
-/// Returns the number of random cases per test: 5,000, or the value of the `CASES` environment
-/// variable at compile time.
-pub(crate) fn case_count() -> u64 {
-    option_env!("CASES")
-        .and_then(|count| count.parse().ok())
-        .unwrap_or(5_000)
+/// These cases are cheaper than those of proptest, and some anomalies appear in only one of a few
+/// thousand.
+const CASES_PER_PROPTEST_CASE: u64 = 20;
+
+/// Returns the seeds of the random cases. `PROPTEST_CASES` and `PROPTEST_RNG_SEED` control them, as
+/// for the other property tests.
+fn case_seeds() -> Range<u64> {
+    let config = Config::default();
+    let count = u64::from(config.cases) * CASES_PER_PROPTEST_CASE;
+    let first = match config.rng_seed {
+        RngSeed::Fixed(seed) => seed << 32,
+        _ => 0,
+    };
+    first..first + count
 }
 
 /// Runs `test` once per case, passing the seed and a generator seeded with it.
@@ -26,7 +37,7 @@ pub(crate) fn for_each_case(test: impl FnMut(u64, &mut SeededRng)) {
 
 /// Like [`for_each_case`], for a test whose cases are about `step` times as expensive.
 pub(crate) fn for_every_nth_case(step: usize, mut test: impl FnMut(u64, &mut SeededRng)) {
-    for seed in (0..case_count()).step_by(step) {
+    for seed in case_seeds().step_by(step) {
         test(seed, &mut SeededRng::seed_from_u64(seed));
     }
 }

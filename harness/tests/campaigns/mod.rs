@@ -6,8 +6,8 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use serde_json::Value;
-use support::require;
 use support::test_env::TestEnv;
+use support::{require, sample};
 use workloads::Bug;
 
 use crate::grading::submissions::ECHO;
@@ -146,7 +146,7 @@ fn start_and_kill(env: &TestEnv, args: &str, trial: u64) {
     harness.wait().expect("failed to wait for the campaign");
 }
 
-/// Kills the campaign `$KILLS` times (default 5). Every second kill also targets the workers.
+/// Every second kill also targets the workers.
 #[test]
 fn killed_parallel_campaign_resumes_with_same_results() {
     const KILLS_PER_ROUND: u64 = 5;
@@ -154,7 +154,7 @@ fn killed_parallel_campaign_resumes_with_same_results() {
     let env = require!(TestEnv::new());
     env.write("c.toml", &counter_campaign("seeds = 5"));
     let serial = env.run_json("campaign c.toml --jobs 1 --out alone");
-    let kills: u64 = std::env::var("KILLS").map_or(5, |kills| kills.parse().expect("bad KILLS"));
+    let kills = sample::count(5, 25);
 
     for round in 0..kills / KILLS_PER_ROUND {
         let dir = format!("runs/{round}");

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use support::test_env::TestEnv;
 use support::{Output, binary, require, sample};
 
-const DEFAULT_FAULT_COUNT: usize = 6;
+const FAULT_COUNT: usize = 6;
 /// Neighboring operations mostly leave the same state behind, so only one in this many is killed.
 const KILL_STRIDE: usize = 5;
 /// The exit codes for UNKNOWN, for errors and for SIGKILL.
@@ -137,11 +137,7 @@ fn select_faults(operation_count: usize) -> Vec<(&'static str, usize)> {
         .map(|operation| ("kill", operation));
     let faults: Vec<_> = errors.chain(kills).collect();
 
-    let wanted = match std::env::var("FAULTS") {
-        Ok(text) => text.parse().expect("FAULTS is a number"),
-        Err(_) => DEFAULT_FAULT_COUNT,
-    };
-    let stride = (faults.len() / wanted).max(1);
+    let stride = faults.len() / FAULT_COUNT;
     sample::select(faults, stride)
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use support::test_env::TestEnv;
-use support::{Skip, host, require};
+use support::{Skip, host, require, sample};
 
 /// A correct echo node.
 pub(crate) const ECHO: &str = r#"import json, sys
@@ -336,7 +336,7 @@ fn killed_class_resumes_with_the_same_csv() {
     let full_duration_ns = times_ns[1] - times_ns[0];
 
     let list_grade_inodes = || env.run_shell("ls -i o/submissions/*/grade.json").stdout;
-    let kills = std::env::var("KILLS").map_or(2, |kills| kills.parse().expect("bad KILLS"));
+    let kills = sample::count(2, 10);
     for trial in 1..=kills {
         env.assert_succeeds("rm -rf o");
         start_and_kill_grader(&env, full_duration_ns, trial);

@@ -1,8 +1,8 @@
 //! Tests that features combine: whatever a user asks for either happens or is refused.
 //!
 //! The cells of each matrix come from the command-line definitions, the schemas and the list of
-//! faults, so a new flag, option or fault cannot be left out. The gate runs a sample of the cells
-//! that depends on the commit, and the nightly tests run all of them.
+//! faults, so a new flag, option or fault cannot be left out. The gate runs a fixed sample of the
+//! cells, and the nightly job a larger one that changes every day.
 
 mod flags;
 mod keys;
@@ -25,7 +25,7 @@ fn set_up() -> Result<TestEnv, Skip> {
     Ok(env)
 }
 
-/// Checks all `cells` at night, and otherwise one in `stride`. Panics with all errors.
+/// Checks a sample of one in `stride` of the `cells`. Panics with all errors.
 ///
 /// If `CELL` is set, checks the cells whose name in the output contains that text.
 fn check_cells<T: Debug>(

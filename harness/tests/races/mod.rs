@@ -8,10 +8,10 @@ mod languages;
 mod nodes;
 mod timing;
 
-use std::ops::RangeInclusive;
+use std::ops::Range;
 
 use support::test_env::TestEnv;
-use support::{Skip, host, is_nightly};
+use support::{Skip, host, sample};
 
 /// Returns an environment with a copy of `fixtures/races`, if runs replay exactly.
 fn set_up() -> Result<TestEnv, Skip> {
@@ -27,8 +27,8 @@ fn set_up_native(compiler: &str) -> Result<TestEnv, Skip> {
     set_up()
 }
 
-fn seeds() -> RangeInclusive<u32> {
-    if is_nightly() { 1..=20 } else { 2..=2 }
+fn seeds() -> Range<u64> {
+    2..2 + sample::count(1, 3)
 }
 
 /// Asserts that `test ARGS` has this verdict on every seed, and that each run replays.

@@ -1,7 +1,7 @@
 //! Replays failures after the program has changed or moved, and as regression tests.
 
 use support::test_env::TestEnv;
-use support::{Skip, is_nightly, require};
+use support::{Skip, require, sample};
 
 const ECHO: &str = "splitbrain -q test -w echo --node-count 1 --time-limit 1 --seed 1";
 
@@ -105,7 +105,7 @@ fn race_survives_logging() {
     let program = include_str!("../fixtures/replay/counter.py");
     env.write("quiet.py", program);
     env.write("noisy.py", &program.replace("# print", "print"));
-    let wanted_failures = if is_nightly() { 100 } else { 3 };
+    let wanted_failures = sample::count(3, 20);
 
     let mut failures = 0;
     let mut reproductions = 0;

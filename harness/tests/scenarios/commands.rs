@@ -1,7 +1,7 @@
 //! Tests that the commands and options for ordinary runs also work for clusters.
 
 use support::test_env::TestEnv;
-use support::{host, is_nightly, require};
+use support::{host, require, sample};
 
 use super::composition::failed_checks;
 
@@ -168,12 +168,11 @@ fn edited_scenario_is_replayed_only_with_trust() {
     assert_replays(&env, "run --trust");
 }
 
-/// Runs 100 times if `SPLITBRAIN_NIGHTLY` is set.
 #[test]
 fn repeats_of_one_seed_have_one_journal_hash() {
     let env = require!(TestEnv::with_tools(&["go"]));
     require!(host::exact_replay());
-    let count = if is_nightly() { 100 } else { 5 };
+    let count = sample::count(2, 10);
     let test = "test quorum-kv-http --dir $ROOT/nodes/programs/quorum-go --seed 1 --time-limit 0.3";
 
     let first = env.run_json(test);

@@ -2,7 +2,7 @@
 //! tests their bugs.
 
 use support::test_env::TestEnv;
-use support::{host, is_nightly, require};
+use support::{host, is_nightly, require, sample};
 
 use super::composition::{assert_checks_pass, failed_checks, run, set_up};
 
@@ -75,7 +75,7 @@ fn rust_and_go_replicas_share_an_api_and_a_storage_format() {
 fn store_is_linearizable_under_random_faults() {
     let env = require!(TestEnv::new());
     let faults = "--nemesis partition,loss,delay,kill,pause --nemesis-interval 0.4";
-    let count = if is_nightly() { 50 } else { 1 };
+    let count = sample::count(1, 3);
 
     for nodes in [2, 3, 5] {
         let output = env.run_shell(&format!(

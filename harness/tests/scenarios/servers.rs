@@ -1,11 +1,11 @@
 //! Runs the built-in scenarios against the real servers. `make nightly JOB=servers` installs those,
-//! and also runs the ignored tests. `SEEDS` sets the number of seeds for each safe configuration.
+//! and also runs the ignored tests.
 
 use std::process::Stdio;
 
 use serde_json::Value;
 use support::test_env::TestEnv;
-use support::{Output, Skip, is_nightly, require};
+use support::{Output, Skip, is_nightly, require, sample};
 
 /// Runs a scenario. Requires its packages.
 fn run(env: &TestEnv, scenario: &str, flags: &str) -> Result<Value, Skip> {
@@ -88,8 +88,7 @@ fn rerun_count(scenario: &str) -> usize {
 
 /// Asserts that `scenario` passes, and that it injected faults.
 fn assert_passes(scenario: &str) {
-    let seeds = std::env::var("SEEDS").map_or(1, |text| text.parse().expect("a number"));
-    for seed in 1..=seeds {
+    for seed in 1..=sample::count(1, 1) {
         let env = require!(TestEnv::new());
         let verdict = require!(run(&env, scenario, &format!("--seed {seed}")));
 

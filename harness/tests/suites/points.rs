@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 use support::test_env::{NODES_DIR, TestEnv};
-use support::{is_nightly, require};
+use support::{require, sample};
 use workloads::suite::{ItemKind, Seeds, built_in};
 use workloads::workload_by_name;
 
@@ -37,8 +37,7 @@ fn each_mistake_fails_its_own_items() {
         ("anti-entropy", "entropy_counts_received", "transferred"),
         ("anti-entropy", "entropy_always_full", "bandwidth"),
     ] {
-        let seeds = if is_nightly() { 1..=20 } else { 2..=2 };
-        for seed in seeds {
+        for seed in 2..2 + sample::count(1, 1) {
             let args =
                 format!("grade {suite} --seed {seed} --bin {NODES_DIR}/grading/{program}.py");
             assert_eq!(failed_items(&env.run_json(&args)), expected, "{args}");
@@ -138,7 +137,7 @@ fn quorum_read_must_compare_versions() {
 #[test]
 #[ignore = "slow"]
 fn no_bug_of_the_task_suites_depends_on_the_seed() {
-    let seeds = if is_nightly() { 20 } else { 3 };
+    let seeds = sample::count(3, 3);
 
     let mut unstable = Vec::new();
     for node in ["g-counter", "lww-kv", "vector-kv", "anti-entropy"] {

@@ -4,7 +4,7 @@
 use std::process::Command;
 
 use serde_json::Value;
-use support::{CommandExt, binary, host, is_nightly, require, splitbrain};
+use support::{CommandExt, binary, host, is_nightly, require, sample, splitbrain};
 use workloads::suite::built_in;
 
 /// Grades the reference replica, optionally with a bug, on `items` or else on all items.
@@ -38,8 +38,7 @@ fn anomaly_kinds(row: &Value) -> Vec<String> {
 
 #[test]
 fn reference_gets_full_points() {
-    let seeds = if is_nightly() { 2 } else { 1 };
-    for seed in 1..=seeds {
+    for seed in 1..=sample::count(1, 1) {
         for row in grade(&[], seed, None) {
             assert_eq!(row["verdict"], "valid", "{seed}: {row:#}");
             assert_eq!(row["points"], row["max_points"]);

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use checker::Verdict;
 use harness::run::simulate;
+use support::sample;
 use workloads::random::Seed;
 use workloads::scenario::{FaultRequest, ScheduledFault};
 use workloads::suite::{BUILT_IN, ItemKind, Suite};
@@ -245,7 +246,7 @@ fn suites_catch_every_requirement_bug() {
 /// `grade` checks the history while it grows, and must not take a pause for the end of the run.
 #[test]
 fn no_reference_node_is_stopped_early() {
-    let seed_count = if support::is_nightly() { 20 } else { 1 };
+    let seed_count = sample::count(1, 5);
     for workload in built_in_workloads() {
         if !nodes::NODES.iter().any(|node| node.name == workload.name) {
             continue;

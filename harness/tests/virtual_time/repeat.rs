@@ -1,11 +1,11 @@
-//! Stress-tests determinism with about a thousand runs across all programs, half of them under CPU
-//! load. The results feed the language table in the documentation.
+//! Stress-tests determinism with repeated runs of all programs, half of them under CPU load.
+//! The results feed the language table in the documentation.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use support::{Skip, host, require};
+use support::{Skip, host, require, sample};
 
 use super::programs::{Executable, PROGRAMS, Program};
 use super::run::{FAULT_RUN_FLAGS, RunOutput, first_difference, run};
@@ -28,10 +28,9 @@ const MEASUREMENTS_PATH: &str = concat!(
 
 #[test]
 #[ignore = "takes minutes; `make nightly JOB=exact` runs it"]
-fn a_thousand_repeats_are_identical() {
-    let repeats = require!(env_var("REPEATS").ok_or(Skip::new("REPEATS is not set")));
+fn repeats_are_identical() {
     require!(host::exact_replay());
-    let repeats = repeats.parse().expect("REPEATS is a number");
+    let repeats = sample::count(2, 4) as usize;
 
     let mut measurements = Measurements {
         machine: env_var("MACHINE").unwrap_or_default(),

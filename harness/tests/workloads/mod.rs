@@ -8,7 +8,7 @@ mod students;
 
 use serde_json::Value;
 use support::test_env::TestEnv;
-use support::{is_nightly, require};
+use support::{is_nightly, require, sample};
 
 /// The maximum number of seeds to try for each bug.
 const MAX_SEEDS: u64 = 3;
@@ -35,13 +35,10 @@ fn run(env: &TestEnv, args: &str, seed: u64) -> Value {
     document
 }
 
-/// Runs a correct program with `$SEEDS` seeds (default 1). Returns a message for each run that is
-/// not valid or not deterministic.
+/// Runs a correct program. Returns a message for each run that is not valid or not deterministic.
 pub(crate) fn collect_failures(env: &TestEnv, args: &str) -> Vec<String> {
-    let seeds = std::env::var("SEEDS").map_or(1, |seeds| seeds.parse().expect("invalid SEEDS"));
-
     let mut failures = Vec::new();
-    for seed in 0..seeds {
+    for seed in 0..sample::count(1, 2) {
         let document = run(env, args, seed);
         if document["verdict"] != "valid" || document["level"] == "virtual" {
             failures.push(format!(

@@ -9,6 +9,7 @@ use checker::report::{Anomaly, AnomalyKind};
 use harness::plan::Plan;
 use harness::run::simulate;
 use serde_json::Value;
+use support::sample;
 use workloads::checks::RunReport;
 use workloads::event::{MessageEvent, MessageEventKind, NodeEventKind};
 use workloads::fault::Fault;
@@ -21,13 +22,6 @@ const WORKLOADS: [&str; 4] = ["g-counter", "pn-counter", "broadcast", "g-set"];
 
 /// The maximum number of adds, and of messages, that an explanation cites.
 const MAX_CITED: usize = 10;
-
-fn seeds(default: u64) -> std::ops::Range<u64> {
-    match std::env::var("EXPLANATION_RUNS") {
-        Ok(runs) => 0..runs.parse().expect("a number"),
-        Err(_) => 0..default,
-    }
-}
 
 fn run_options(workload: &str, node_count: usize, rate: f64, nemesis: &[Fault]) -> RunOptions {
     let defaults = &workload_by_name(workload).expect("built in").options;
@@ -254,7 +248,7 @@ fn explanations_are_accurate_for_unknown_message_formats() {
     ];
 
     let mut results = Vec::new();
-    for run in seeds(140) {
+    for run in 0..sample::count(140, 1000) {
         let index = run as usize;
         let mut random = Seed(run).stream("program");
         let behavior = NodeBehavior {
@@ -303,7 +297,7 @@ fn explanations_are_accurate_for_zoo_bugs() {
         .expect("in the zoo");
 
     let mut results = Vec::new();
-    for run in seeds(60) {
+    for run in 0..sample::count(60, 1000) {
         let bug = if run % 4 == 0 {
             no_retry
         } else {

@@ -4,8 +4,8 @@ mod cluster;
 mod ground_truth;
 
 use serde_json::Value;
-use support::require;
 use support::test_env::{NODES_DIR, TestEnv};
+use support::{require, sample};
 use workloads::Bug;
 
 const ECHO_ARGS: &str = "test -w echo --node-count 1 --time-limit 2 --seed 1";
@@ -201,12 +201,9 @@ fn report_for_bug(env: &TestEnv, bug: &Bug) -> String {
     env.run_shell(&command).stdout
 }
 
-/// Samples every eighth bug in the zoo, or all of them if `EXPLANATION_RUNS` is set.
 #[test]
 fn median_failure_report_is_short() {
     let env = require!(TestEnv::with_exact_replay());
-    let is_exhaustive = std::env::var_os("EXPLANATION_RUNS").is_some();
-    let step = if is_exhaustive { 1 } else { 8 };
     let bugs = nodes::NODES
         .iter()
         .filter_map(|node| workloads::workload_by_name(node.name).ok())
@@ -214,7 +211,7 @@ fn median_failure_report_is_short() {
         .filter(|bug| !bug.rare);
 
     let mut lengths = Vec::new();
-    for bug in bugs.step_by(step) {
+    for bug in sample::select(bugs, 8) {
         let report = report_for_bug(&env, bug);
         if report.starts_with("FAIL") {
             lengths.push(report.lines().count());

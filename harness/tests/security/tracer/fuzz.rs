@@ -1,7 +1,7 @@
 //! Runs a node that makes random system calls. See `fuzzer.c`.
 
 use support::test_env::TestEnv;
-use support::{CommandExt, Output, host, is_nightly, require};
+use support::{CommandExt, Output, host, is_nightly, require, sample};
 
 use super::unprivileged_splitbrain;
 use crate::virtual_time::restricted::AS_NOBODY;
@@ -52,10 +52,10 @@ fn fuzz(args: &str, first_seed: u64) {
     env.assert_succeeds("cc -O1 -w -pthread -o app/fuzzer $FIXTURES/fuzzer/fuzzer.c");
     let splitbrain = unprivileged_splitbrain(&env, AS_NOBODY, "");
 
-    let wanted_calls = if is_nightly() { 500_000 } else { 1 };
+    let wanted_calls = sample::count(1, 50_000);
     let seconds = if is_nightly() { 5 } else { 1 };
     let mut total_calls = 0;
-    let mut seed = first_seed;
+    let mut seed = first_seed + sample::seed() * 1000;
     while total_calls < wanted_calls {
         let command = format!(
             "{splitbrain} test {OPTIONS} --time-limit {seconds} --seed {seed} --out run {args}"

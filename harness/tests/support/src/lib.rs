@@ -20,6 +20,7 @@ use std::sync::OnceLock;
 use nix::sys::signal::{SigHandler, Signal, signal};
 use serde_json::Value;
 
+pub use sample::is_nightly;
 pub use skip::Skip;
 
 /// Returns the root of the repository.
@@ -82,11 +83,6 @@ fn reset_signals(command: &mut Command) {
             Ok(())
         });
     }
-}
-
-/// Returns whether `SPLITBRAIN_NIGHTLY` is set, which asks tests for more seeds and cases.
-pub fn is_nightly() -> bool {
-    std::env::var_os("SPLITBRAIN_NIGHTLY").is_some()
 }
 
 /// Adds [`capture`](Self::capture) to [`Command`].

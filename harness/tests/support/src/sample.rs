@@ -1,41 +1,47 @@
-//! Selects a part of many similar cases, so that successive commits cover all of them.
+//! Decides how many cases a test runs, and which.
+//!
+//! The gate runs the same cases for every commit. `.ci/nightly` asks for more with a scale in
+//! `SPLITBRAIN_NIGHTLY`, and for others with a seed in `PROPTEST_RNG_SEED`.
 
-use std::process::Command;
+/// At scale 1, a nightly sample is this many times as large as the gate's.
+const NIGHTLY_SAMPLE_FACTOR: u64 = 3;
 
-use crate::{is_nightly, repo_root};
-
-/// Returns all `cases` at night, and otherwise one in `stride`. The variable `SAMPLE` or the
-/// current commit decides which.
-///
-/// Prints how to repeat the selection, which test runners show if the test fails.
-#[expect(clippy::print_stderr, reason = "the test runner captures the output")]
-pub fn select<T>(cases: impl IntoIterator<Item = T>, stride: usize) -> Vec<T> {
-    let cases = cases.into_iter();
-    if is_nightly() {
-        return cases.collect();
-    }
-
-    let sample = match std::env::var("SAMPLE") {
-        Ok(text) => text.parse().expect("SAMPLE is a number"),
-        Err(_) => commit_hash_prefix().unwrap_or(0),
-    };
-    let offset = sample % stride;
-
-    let thread = std::thread::current();
-    let test = thread.name().unwrap_or_default();
-    eprintln!("To repeat these cases: SAMPLE={offset} cargo test --workspace --test slow {test}");
-    cases.skip(offset).step_by(stride).collect()
+/// Returns whether a nightly job runs the tests.
+pub fn is_nightly() -> bool {
+    nightly_scale().is_some()
 }
 
-/// Returns the start of the current commit's hash, or `None` outside a Git checkout.
-fn commit_hash_prefix() -> Option<usize> {
-    // In a container, the checkout often belongs to another user.
-    let output = Command::new("git")
-        .args(["-c", "safe.directory=*", "rev-parse", "HEAD"])
-        .current_dir(repo_root())
-        .output()
-        .ok()?;
-    let hash = String::from_utf8_lossy(&output.stdout);
-    let prefix = hash.get(..7)?;
-    usize::from_str_radix(prefix, 16).ok()
+/// Returns a number of repetitions: `in_gate`, or `at_night` times the scale of the nightly job.
+pub fn count(in_gate: u64, at_night: u64) -> u64 {
+    match nightly_scale() {
+        Some(scale) => at_night * scale,
+        None => in_gate,
+    }
+}
+
+/// Returns the seed of the random cases, which is 0 in the gate.
+pub fn seed() -> u64 {
+    env_number("PROPTEST_RNG_SEED").unwrap_or(0)
+}
+
+/// Returns one in `stride` of the `cases`. A nightly job gets more of them, and successive nights
+/// cover them all. The sample is empty only if there are no cases.
+pub fn select<T>(cases: impl IntoIterator<Item = T>, stride: usize) -> Vec<T> {
+    let cases = Vec::from_iter(cases);
+    let factor = count(1, NIGHTLY_SAMPLE_FACTOR) as usize;
+    let stride = stride.div_ceil(factor).min(cases.len()).max(1);
+    let offset = seed() as usize % stride;
+    cases.into_iter().skip(offset).step_by(stride).collect()
+}
+
+fn nightly_scale() -> Option<u64> {
+    env_number("SPLITBRAIN_NIGHTLY")
+}
+
+fn env_number(name: &str) -> Option<u64> {
+    let text = std::env::var(name).ok()?;
+    match text.parse() {
+        Ok(number) => Some(number),
+        Err(_) => panic!("{name} must be an integer, but is `{text}`"),
+    }
 }

@@ -25,20 +25,6 @@ use workloads::random::Seed;
 
 use crate::zoo::trial::{run_trial, trial_options};
 
-/// Returns the number of random cases to run: `default`, or `PROPTEST_CASES` if that is larger.
-fn case_count(default: usize) -> usize {
-    let requested = std::env::var("PROPTEST_CASES").unwrap_or_default();
-    default.max(requested.parse().unwrap_or(0))
-}
-
-/// Returns the number in the environment variable `name`, or `default` if it is not set.
-fn env_number(name: &str, default: u64) -> u64 {
-    match std::env::var(name) {
-        Ok(text) => text.parse().expect("a number"),
-        Err(_) => default,
-    }
-}
-
 fn unexpected_verdicts(report: &RunReport) -> Vec<String> {
     report
         .checks

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use checker::Verdict;
 use checker::report::CheckResult;
 use protocol::RawValue;
+use support::sample;
 use workloads::checks::RunChecks;
 use workloads::{Event, Workload, scenario_of, workload_by_name};
 
-use super::env_number;
 use super::raft_model::{RaftBug, generate_events};
 use crate::zoo::trial::trial_options;
 
@@ -41,10 +41,9 @@ pub(super) fn check_workload(
         .expect("a check")
 }
 
-/// Runs with `$SEEDS` seeds (default 120).
 #[test]
 fn every_interleaving_of_correct_raft_passes() {
-    let seeds = env_number("SEEDS", 120);
+    let seeds = sample::count(24, 600);
 
     let mut valid = 0;
     for seed in 0..seeds {

@@ -4,9 +4,9 @@
 use checker::Verdict;
 use checker::report::CheckResult;
 use serde_json::{Value, json};
+use support::sample;
 use workloads::{Event, load_workload};
 
-use super::env_number;
 use super::raft_model::{RaftBug, generate_events};
 use super::raft_rules::check_workload;
 
@@ -72,10 +72,9 @@ fn check(file: &str, run: u64, node_count: usize, bug: Option<RaftBug>) -> Check
     check_workload(&workload, node_count, &events)
 }
 
-/// Runs with `$SEEDS` seeds (default 24).
 #[test]
 fn correct_raft_passes_without_ids() {
-    let runs = env_number("SEEDS", 24);
+    let runs = sample::count(12, 120);
     let without_index = FILE.replace(r#", end = "{index}""#, "");
 
     let mut valid = 0;

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use checker::Verdict;
 use harness::plan::{Plan, Trigger};
 use harness::run::{simulate, simulate_plan};
+use support::sample;
 use workloads::campaign::{Calibrator, Campaign, MatrixCell, Timing};
 use workloads::checks::RunReport;
 use workloads::event::MessageEventKind;
@@ -14,7 +15,7 @@ use workloads::random::Seed;
 use workloads::suite::{self, ItemKind, Suite};
 use workloads::{Event, RunOptions, scenario_by_name};
 
-use super::{case_count, env_number, unexpected_verdicts};
+use super::unexpected_verdicts;
 use crate::zoo::trial::{run_trial, workload_bugs};
 
 fn raft_options() -> RunOptions {
@@ -205,7 +206,7 @@ fn liveness_needs_only_a_majority() {
         ..raft_options()
     };
 
-    for seed in 0..20 {
+    for seed in 0..sample::count(3, 20) {
         let report = run_trial("raft", None, seed, options.clone());
         assert_eq!(unexpected_verdicts(&report), [""; 0], "seed {seed}");
     }
@@ -221,11 +222,10 @@ fn liveness_needs_only_a_majority() {
     assert!(is_stalled, "{failures:?}");
 }
 
-/// `RUNS` sets the number of runs for each of the two timings.
 #[test]
 fn correct_raft_has_no_false_alarm() {
-    let first_seed = env_number("FIRST", 1);
-    let runs = env_number("RUNS", case_count(12) as u64 / 2);
+    let runs = sample::count(2, 40);
+    let first_seed = 1 + sample::seed() * 2 * runs;
 
     let mut alarms = Vec::new();
     let mut untested = 0;

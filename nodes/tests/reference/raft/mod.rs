@@ -5,14 +5,11 @@ mod invariants;
 
 use cluster::{Run, simulate};
 use invariants::Violation;
+use support::sample;
 
-/// Runs with `$SEEDS` seeds (default 10).
 #[test]
 fn correct_variants_are_safe_and_live() {
-    let seed_count = match std::env::var("SEEDS") {
-        Ok(count) => count.parse().expect("a number"),
-        Err(_) => 10,
-    };
+    let seed_count = sample::count(10, 100);
     let variants = ["raft-full", "raft-full-slow", "raft-full"];
     let node_counts = [3, 4, 5, 1, 3, 4, 5];
 

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use checker::Verdict;
 use protocol::Reply;
 use serde_json::{Value, json};
+use support::sample;
 use workloads::random::{RandomStream, Seed};
 use workloads::{ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup, workload_by_name};
 
 use super::{CheckDriver, Outcome};
-use crate::zoo::simulated::case_count;
 use crate::zoo::trial::trial_options;
 
 /// The limit for the passes of the final phase, and for the rounds of each pass.
@@ -204,8 +204,8 @@ fn all_permitted_behaviors_pass() {
         node_ids: &options.node_ids(),
     };
 
-    for seed in 0..case_count(150) {
-        let mut random = Seed(seed as u64).stream("habits");
+    for seed in 0..sample::count(30, 1000) {
+        let mut random = Seed(seed).stream("habits");
         let mut server = RandomizedServer::generate(&mut random);
 
         let outcome = server.run_and_check(&setup, &mut random);

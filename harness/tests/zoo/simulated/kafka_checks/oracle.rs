@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use checker::EventKind;
 use serde_json::json;
+use support::sample;
 use workloads::random::{RandomStream, Seed};
 use workloads::{OpOutcome, RunSetup};
 
 use super::{CheckDriver, dummy_error};
-use crate::zoo::simulated::case_count;
 use crate::zoo::trial::trial_options;
 
 /// The result of sending one message.
@@ -206,11 +206,12 @@ fn checker_agrees_with_brute_force_oracle() {
         options: &options,
         node_ids: &options.node_ids(),
     };
-    let mut random = Seed(1).stream("logs");
+    let mut random = Seed(sample::seed()).stream("logs");
 
     let mut all_kinds = BTreeSet::new();
     let mut valid_count = 0;
-    for case in 0..case_count(4000) {
+    let case_count = sample::count(1000, 20_000);
+    for case in 0..case_count {
         let history = SmallHistory::generate(&mut random);
         let factor = if case % 2 == 0 { 1 } else { 1 << 53 };
 
@@ -227,6 +228,6 @@ fn checker_agrees_with_brute_force_oracle() {
         all_kinds.extend(kinds);
     }
 
-    assert!(valid_count > 500, "{valid_count}");
+    assert!(valid_count > case_count / 8, "{valid_count}");
     assert_eq!(all_kinds.len(), 9, "{all_kinds:?}");
 }
