@@ -171,14 +171,3 @@ fn stale_read_among_repeated_values_has_a_short_witness() {
         assert!(!output.stdout.contains("more operations"), "{output}");
     }
 }
-
-#[test]
-fn hard_level_does_not_hide_the_violation_of_an_easy_one() {
-    let env = require!(set_up());
-    env.assert_succeeds("python3 store.py lagging 5000 20 20 0 0.02 > lagging.edn");
-    env.assert_prints(
-        "splitbrain check lagging.edn --timeout 20 --level serializable,read-your-writes",
-        1,
-        "Stale read",
-    );
-}

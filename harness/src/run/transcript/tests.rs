@@ -1,5 +1,9 @@
 //! Tests that run transcript cases against correct and incorrect programs.
 
+use std::process::Command;
+
+use support::{CommandExt, host, require};
+
 use super::*;
 use crate::supervisor::tests::write_script;
 
@@ -14,6 +18,27 @@ const CORRECT_SCRIPT: &str = r#"
 read line; echo '{"dest":"c0","body":{"type":"init_ok","in_reply_to":1,"msg_id":0}}'
 read line; echo '{"dest":"c1","body":{"type":"read_ok","in_reply_to":2,"value":5}}'
 "#;
+
+/// The timeout of the cases that must not time out.
+const HANG_MS: u64 = 120_000;
+
+/// This variable is set in the subprocess of [`in_virtual_time`].
+const VIRTUAL_TIME_ENV_VAR: &str = "SPLITBRAIN_TEST_VIRTUAL_TIME";
+
+/// Runs a test whose program has to meet a short deadline. Unit tests share a process, which only
+/// one virtual clock can use, so the current test is repeated in a subprocess.
+fn in_virtual_time(test: impl FnOnce()) {
+    if std::env::var_os(VIRTUAL_TIME_ENV_VAR).is_some() {
+        return test();
+    }
+
+    require!(host::virtual_time());
+    let output = Command::new(std::env::current_exe().unwrap())
+        .args(["--exact", std::thread::current().name().unwrap()])
+        .env(VIRTUAL_TIME_ENV_VAR, "1")
+        .capture();
+    assert!(output.stdout.contains("ok. 1 passed"), "{output}");
+}
 
 fn case(timeout_ms: u64) -> Case {
     Case {
@@ -46,8 +71,10 @@ fn run_in(case: &Case, bin: &Path, dir: &Path) -> TranscriptRun {
     let mut stop = Cancellation::new(stop_requests, Default::default());
     let out = dir.join("out");
 
-    // Unit tests share a process, which only one virtual clock can use.
-    let clock = ClockMode::Real;
+    let clock = match std::env::var_os(VIRTUAL_TIME_ENV_VAR) {
+        Some(_) => ClockMode::Virtual,
+        None => ClockMode::Real,
+    };
     runtime
         .block_on(run_transcript(case, &program, &out, clock, &mut stop))
         .unwrap()
@@ -55,15 +82,20 @@ fn run_in(case: &Case, bin: &Path, dir: &Path) -> TranscriptRun {
 
 #[test]
 fn correct_program_passes_and_exits() {
-    let run = run(&case(5000), CORRECT_SCRIPT);
-    assert_eq!(run.result.verdict, Verdict::Valid);
-    assert_eq!(run.termination, Termination::Exited(ExitStatus::Code(0)));
-    assert_eq!(run.result.note, "");
+    in_virtual_time(|| {
+        let run = run(&case(HANG_MS), CORRECT_SCRIPT);
+        assert_eq!(run.result.verdict, Verdict::Valid);
+        assert_eq!(run.termination, Termination::Exited(ExitStatus::Code(0)));
+        assert_eq!(run.result.note, "");
+    });
 }
 
 #[test]
 fn program_that_does_not_exit_is_stopped_and_passes() {
-    let run = run(&case(5000), &format!("{CORRECT_SCRIPT}\nexec sleep 1000"));
+    let run = run(
+        &case(HANG_MS),
+        &format!("{CORRECT_SCRIPT}\nexec sleep 1000"),
+    );
     assert_eq!(run.result.verdict, Verdict::Valid);
     assert_eq!(run.termination, Termination::Stopped);
     assert_eq!(run.result.note, "");
@@ -71,7 +103,7 @@ fn program_that_does_not_exit_is_stopped_and_passes() {
 
 #[test]
 fn reports_wrong_response() {
-    let run = run(&case(5000), &CORRECT_SCRIPT.replace(":5}", ":3}"));
+    let run = run(&case(HANG_MS), &CORRECT_SCRIPT.replace(":5}", ":3}"));
     assert_eq!(run.result.verdict, Verdict::Invalid);
     insta::assert_snapshot!(
         run.result.note,
@@ -81,16 +113,18 @@ fn reports_wrong_response() {
 
 #[test]
 fn responses_after_eof_pass_with_warning() {
-    let late = "cat > /dev/null\nset -- < /dev/null\n".to_owned()
-        + &CORRECT_SCRIPT.replace("read line; ", "");
-    let run = run(&case(1000), &late);
-    assert_eq!(run.result.verdict, Verdict::Valid);
-    insta::assert_snapshot!(
-        run.result.note,
-        @"the responses arrived only after stdin was closed, which never happens in a cluster. \
-          Read line by line and flush after each line: use print(..., flush=True), or run the \
-          program with python3 -u"
-    );
+    in_virtual_time(|| {
+        let late = "cat > /dev/null\nset -- < /dev/null\n".to_owned()
+            + &CORRECT_SCRIPT.replace("read line; ", "");
+        let run = run(&case(1000), &late);
+        assert_eq!(run.result.verdict, Verdict::Valid);
+        insta::assert_snapshot!(
+            run.result.note,
+            @"the responses arrived only after stdin was closed, which never happens in a \
+              cluster. Read line by line and flush after each line: use print(..., flush=True), \
+              or run the program with python3 -u"
+        );
+    });
 }
 
 #[test]
@@ -109,7 +143,7 @@ fn silent_program_gets_flush_hint() {
 #[test]
 fn reports_startup_exception() {
     let shell = r#"echo '  File "node.py", line 3' >&2; echo 'NameError: x' >&2; exit 1"#;
-    let run = run(&case(5000), shell);
+    let run = run(&case(HANG_MS), shell);
     assert_eq!(run.result.verdict, Verdict::Invalid);
     insta::assert_snapshot!(
         run.result.note,
@@ -121,32 +155,34 @@ fn reports_startup_exception() {
 
 #[test]
 fn late_crash_fails_only_if_no_output_is_expected() {
-    let shell = format!("{CORRECT_SCRIPT}\nexit 3");
-    let crashed = run(&case(5000), &shell);
-    assert_eq!(crashed.result.verdict, Verdict::Valid);
+    in_virtual_time(|| {
+        let shell = format!("{CORRECT_SCRIPT}\nexit 3");
+        let crashed = run(&case(HANG_MS), &shell);
+        assert_eq!(crashed.result.verdict, Verdict::Valid);
 
-    insta::assert_snapshot!(
-        crashed.result.note,
-        @"the program exited with exit code 3 (stderr was empty)"
-    );
-    let no_output_case = Case {
-        expected: Vec::new(),
-        ..case(5000)
-    };
-    assert_eq!(
-        run(&no_output_case, &shell).result.verdict,
-        Verdict::Invalid
-    );
-    assert_eq!(
-        run(&no_output_case, CORRECT_SCRIPT).result.verdict,
-        Verdict::Valid
-    );
+        insta::assert_snapshot!(
+            crashed.result.note,
+            @"the program exited with exit code 3 (stderr was empty)"
+        );
+        let no_output_case = Case {
+            expected: Vec::new(),
+            ..case(HANG_MS)
+        };
+        assert_eq!(
+            run(&no_output_case, &shell).result.verdict,
+            Verdict::Invalid
+        );
+        assert_eq!(
+            run(&no_output_case, CORRECT_SCRIPT).result.verdict,
+            Verdict::Valid
+        );
+    });
 }
 
 #[test]
 fn reports_start_failure() {
     let dir = tempfile::tempdir().unwrap();
-    let run = run_in(&case(5000), &dir.path().join("nodes.py"), dir.path());
+    let run = run_in(&case(HANG_MS), &dir.path().join("nodes.py"), dir.path());
     assert_eq!(run.result.verdict, Verdict::Invalid);
     assert!(matches!(run.termination, Termination::StartFailed(..)));
     assert!(
@@ -158,7 +194,7 @@ fn reports_start_failure() {
 
 #[test]
 fn stops_at_output_limit() {
-    let run = run(&case(20_000), "exec yes");
+    let run = run(&case(HANG_MS), "exec yes");
     assert_eq!(run.termination, Termination::OutputLimitExceeded);
     insta::assert_snapshot!(
         run.result.note,

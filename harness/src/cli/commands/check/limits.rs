@@ -1,11 +1,12 @@
 //! The time and memory limits of a check, and its progress reports.
 
 use std::cell::Cell;
+use std::collections::VecDeque;
 use std::fmt::Arguments;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
-use checker::{Budget, Level};
+use checker::{Budget, Level, Verdict};
 
 use super::CheckArgs;
 use crate::cli::output::Output;
@@ -31,8 +32,40 @@ impl CheckLimits {
         }
     }
 
+    /// Calls `check` for each level until one is violated, and returns the results.
+    ///
+    /// Each level has an equal share of the time, so that a hard one cannot hide the violation of
+    /// an easy one. The levels that needed more then get what the others have left.
+    pub(super) fn take_turns<T, E>(
+        &self,
+        levels: impl IntoIterator<Item = Level>,
+        verdict_of: fn(&T) -> Verdict,
+        mut check: impl FnMut(Level, &Self) -> Result<T, E>,
+    ) -> Result<Vec<T>, E> {
+        let mut queue = VecDeque::from_iter(levels);
+        let mut first_turns = queue.len();
+        let mut results = Vec::new();
+        while let Some(level) = queue.pop_front() {
+            let share = self.share(first_turns.max(1));
+            let result = check(level, &share)?;
+            self.spent.set(share.spent.get());
+            first_turns = first_turns.saturating_sub(1);
+
+            let verdict = verdict_of(&result);
+            if verdict == Verdict::Unknown && share.is_used_up() && first_turns > 0 {
+                queue.push_back(level);
+                continue;
+            }
+            results.push(result);
+            if verdict == Verdict::Invalid {
+                break;
+            }
+        }
+        Ok(results)
+    }
+
     /// Returns limits that allow one of `count` equal parts of the remaining time.
-    pub(super) fn share(&self, count: usize) -> Self {
+    fn share(&self, count: usize) -> Self {
         let spent = self.spent.get();
         Self {
             timeout: self
@@ -41,11 +74,6 @@ impl CheckLimits {
             spent: Cell::new(spent),
             ..*self
         }
-    }
-
-    /// Adds the time that was spent within a [`share`](Self::share).
-    pub(super) fn charge(&self, share: &Self) {
-        self.spent.set(share.spent.get());
     }
 
     pub(super) fn is_used_up(&self) -> bool {
@@ -96,5 +124,57 @@ impl CheckLimits {
             "record a shorter history with fewer timeouts"
         };
         Some(format!("Try --timeout {seconds}, or {alternative}."))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::convert::Infallible;
+
+    use super::*;
+
+    const HARD: Level = Level::Serializable;
+    const EASY: Level = Level::ReadYourWrites;
+
+    /// Simulates a check of two levels with a timeout of 20 s. The first needs `hard_s` seconds to
+    /// pass, and the second needs one second to reach `easy_verdict`.
+    fn verdicts(hard_s: u64, easy_verdict: Verdict) -> Vec<Verdict> {
+        let limits = CheckLimits {
+            timeout: Some(Duration::from_secs(20)),
+            memory_bytes: 0,
+            spent: Cell::default(),
+            output: Output::new(true, false),
+        };
+        let check = |level, share: &CheckLimits| {
+            let needed_s = if level == HARD { hard_s } else { 1 };
+            let end = share.spent.get() + Duration::from_secs(needed_s);
+            share.spent.set(end.min(share.timeout.unwrap()));
+
+            let verdict = if share.is_used_up() {
+                Verdict::Unknown
+            } else if level == HARD {
+                Verdict::Valid
+            } else {
+                easy_verdict
+            };
+            Ok::<_, Infallible>(verdict)
+        };
+
+        let Ok(verdicts) = limits.take_turns([HARD, EASY], |verdict| *verdict, check);
+        verdicts
+    }
+
+    #[test]
+    fn hard_level_does_not_hide_the_violation_of_an_easy_one() {
+        assert_eq!(verdicts(100, Verdict::Invalid), [Verdict::Invalid]);
+    }
+
+    #[test]
+    fn level_that_runs_out_of_time_stays_unknown() {
+        assert_eq!(verdicts(9, Verdict::Valid), [Verdict::Valid; 2]);
+        assert_eq!(
+            verdicts(100, Verdict::Valid),
+            [Verdict::Valid, Verdict::Unknown]
+        );
     }
 }

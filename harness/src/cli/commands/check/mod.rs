@@ -10,7 +10,6 @@ mod load;
 mod online;
 
 use std::cmp::Reverse;
-use std::collections::VecDeque;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -271,9 +270,6 @@ fn check_built_in(
 
 /// Checks several levels until one is violated. The one with the worst verdict gets the report, and
 /// the others get a note.
-///
-/// Each level has an equal share of the time, so that a hard one cannot hide the violation of an
-/// easy one. The levels that needed more then get what the others have left.
 fn check_levels(
     args: &CheckArgs,
     model: ModelKind,
@@ -281,26 +277,9 @@ fn check_levels(
     loaded: &mut LoadedHistory,
     limits: &CheckLimits,
 ) -> Result<Report, FatalError> {
-    let mut queue: VecDeque<Level> = args.levels().collect();
-    let mut first_turns = queue.len();
-    let mut reports = Vec::new();
-    while let Some(level) = queue.pop_front() {
-        let share = limits.share(first_turns.max(1));
-        let report =
-            check_supported_prefix(args, Guarantee { model, level }, settings, loaded, &share)?;
-        limits.charge(&share);
-        first_turns = first_turns.saturating_sub(1);
-
-        let verdict = report.verdict();
-        if verdict == Verdict::Unknown && share.is_used_up() && first_turns > 0 {
-            queue.push_back(level);
-            continue;
-        }
-        reports.push(report);
-        if verdict == Verdict::Invalid {
-            break;
-        }
-    }
+    let mut reports = limits.take_turns(args.levels(), Report::verdict, |level, share| {
+        check_supported_prefix(args, Guarantee { model, level }, settings, loaded, share)
+    })?;
 
     reports.sort_by_key(|report| Reverse(report.verdict()));
     let worst = reports.remove(0);
