@@ -43,7 +43,7 @@ endif
 	@packaging/verify dist $(ARCH)
 
 test: ## Run the fast tests, which need only Rust, a C compiler and Python
-	@.ci/test --lib --test fast
+	@.ci/test --lib --test fast --test skip_list
 
 test-all: setup test ## Install other languages, servers and a browser, and run the slow tests too
 	@$(CARGO) test --locked --quiet --workspace --doc
@@ -70,11 +70,11 @@ target/tools/mkdocs-$(MKDOCS_MATERIAL_VERSION)/bin/mkdocs:
 	@$(@D)/pip install --quiet --disable-pip-version-check 'mkdocs==1.6.*' \
 		mkdocs-material==$(MKDOCS_MATERIAL_VERSION)
 
-# Selecting a small test makes Cargo enable the same features of dependencies as for `make test`,
-# which can then reuse this build.
+# Selecting a test makes Cargo enable the same features of dependencies as for `make test`, which can
+# then reuse this build. This test needs no further libraries.
 demo: ## Grade a correct and a broken counter, and show both tables
 	@.ci/setup build
-	@$(CARGO) build --locked --workspace --bin splitbrain --test fuzz_targets
+	@$(CARGO) build --locked --workspace --bin splitbrain --test skip_list
 	@.ci/demo target/debug/splitbrain
 
 bench: build ## Fail if the release binary is slower than before the latest change (BASE=commit)

@@ -41,9 +41,6 @@ mod suites {
     mod requirements;
     mod static_files_and_gossip;
 }
-mod tidy {
-    mod skip_list;
-}
 mod virtual_time;
 mod workloads;
 mod zoo {

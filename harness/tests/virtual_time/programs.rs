@@ -210,7 +210,7 @@ impl Program {
         build.args(["build", "--quiet", "--locked", "--bin", &name]);
         // Selecting a small test enables the same features of dependencies as for the tests, so
         // Cargo does not build them again.
-        build.args(["--workspace", "--test", "fuzz_targets"]);
+        build.args(["--workspace", "--test", "skip_list"]);
         if !cfg!(debug_assertions) {
             build.arg("--release");
         }

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use support::{CommandExt, Skip, require};
 
-const TEST_NAME: &str = "tidy::skip_list::entry_names_the_skipped_test";
+const TEST_NAME: &str = "entry_names_the_skipped_test";
 const CHILD_ENV: &str = "SPLITBRAIN_TEST_SKIP_CHILD";
 
 /// Runs this same test in a subprocess, where it reports itself as skipped. The subprocess runs
