@@ -2,20 +2,21 @@
 
 use proptest::prelude::*;
 
-fn any_bytes() -> impl Strategy<Value = Vec<u8>> {
-    prop::collection::vec(any::<u8>(), 0..100)
+fn any_bytes(max_len: usize) -> impl Strategy<Value = Vec<u8>> {
+    prop::collection::vec(any::<u8>(), 0..max_len)
 }
 
 proptest! {
     #[test]
-    fn parsers_handle_arbitrary_bytes(bytes in any_bytes()) {
+    fn parsers_handle_arbitrary_bytes(bytes in any_bytes(100)) {
         checker_fuzz::fuzz_json_lines(&bytes);
         checker_fuzz::fuzz_edn(&bytes);
         checker_fuzz::fuzz_diagram(&bytes);
     }
 
+    /// The search takes exponential time, so longer inputs are left to the fuzzer.
     #[test]
-    fn fast_paths_agree_with_search(bytes in any_bytes()) {
+    fn fast_paths_agree_with_search(bytes in any_bytes(50)) {
         checker_fuzz::fuzz_checker(&bytes);
     }
 }

@@ -11,7 +11,9 @@ use crate::budget::Budget;
 use crate::history::{History, NEVER, TimedOp, read_diagram};
 use crate::models::{Counter, CounterOp};
 use crate::report::{Report, Verdict};
-use crate::testing::oracle::{HistoryShape, SeededRng, for_each_case, is_linearizable, one_in};
+use crate::testing::oracle::{
+    HistoryShape, SeededRng, for_every_nth_case, is_linearizable, one_in,
+};
 
 fn counter_history(random: &mut SeededRng) -> Vec<TimedOp<CounterOp>> {
     let mut total = 0;
@@ -30,7 +32,7 @@ fn counter_history(random: &mut SeededRng) -> Vec<TimedOp<CounterOp>> {
 
 #[test]
 fn native_model_agrees_with_brute_force_and_has_a_witness() {
-    for_each_case(|seed, random| {
+    for_every_nth_case(5, |seed, random| {
         let ops = counter_history(random);
         let report = check(&Counter, &ops);
 

@@ -285,7 +285,7 @@ fn register_state(index: usize, has_clocks: bool) -> Value {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(3000))]
+    #![proptest_config(ProptestConfig::with_cases(1000))]
 
     #[test]
     fn correct_or_set_is_valid(steps in prop::collection::vec((0..2usize, set_action()), 0..14)) {

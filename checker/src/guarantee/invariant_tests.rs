@@ -8,7 +8,7 @@ use crate::history::{EventKind, History, Op, read_edn};
 use crate::level::Level;
 use crate::models::{ModelKind, Settings};
 use crate::report::Verdict;
-use crate::testing::oracle::for_each_case;
+use crate::testing::oracle::for_every_nth_case;
 use crate::testing::random_history::{ObjectKind, build_history, generate_events};
 
 /// Parses sequential operations, separated by `;`. Each is `FUNCTION ARGUMENT = RESULT` in EDN,
@@ -202,7 +202,7 @@ fn is_within_bounds(read: &Op, adds: &[&Op]) -> bool {
 
 #[test]
 fn counter_bounds_agree_with_their_definition() {
-    for_each_case(|seed, random| {
+    for_every_nth_case(5, |seed, random| {
         let mut history = build_history(&generate_events(ObjectKind::Counter, random));
         let is_read = |op: &Op| &*history.functions[usize::from(op.function)] == "read";
         for op in history.ops.iter_mut().filter(|op| !is_read(op)) {

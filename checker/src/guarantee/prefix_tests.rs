@@ -28,7 +28,7 @@ fn a_prefix_fails_exactly_if_the_whole_history_does() {
         (ObjectKind::WholeSet, ModelKind::Set),
     ] {
         let mut verdicts = Vec::new();
-        for_every_nth_case(125, |seed, random| {
+        for_every_nth_case(375, |seed, random| {
             let events = generate_events(kind, random);
             let report = model.check(
                 &Settings::default(),

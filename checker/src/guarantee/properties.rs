@@ -50,9 +50,21 @@ impl<O: Object> Object for SearchOnly<O> {
     }
 }
 
+/// Checks a history whose witnesses need not be minimal. Most of the default budget would go into
+/// minimizing them, so it is used only if a small one gives no verdict.
 fn check_history<O: Object>(object: &O, history: &History) -> Report {
-    check_linearizability(object, history, &Budget::DEFAULT, false)
-        .expect("the operations are supported")
+    let report = check_with_step_limit(object, history, 100_000);
+    if report.verdict() == Verdict::Unknown {
+        return check_with_step_limit(object, history, u64::MAX);
+    }
+    report
+}
+
+fn check_with_step_limit<O: Object>(object: &O, history: &History, steps: u64) -> Report {
+    let report = Budget::DEFAULT.with_step_limit(steps, |budget| {
+        check_linearizability(object, history, budget, false)
+    });
+    report.expect("the operations are supported")
 }
 
 /// Returns whether no other event mentions the value of this indeterminate operation.
@@ -153,12 +165,8 @@ fn assert_matches_search<O: Object + Copy>(object: &O, history: &History, seed: 
     );
 
     // A smaller budget can only make the verdict unknown.
-    let limited_report = Budget::DEFAULT.with_step_limit(1 << (seed % 16), |budget| {
-        check_linearizability(&SearchOnly(*object), history, budget, false)
-    });
-    let limited_verdict = limited_report
-        .expect("the operations are supported")
-        .verdict();
+    let limited_verdict =
+        check_with_step_limit(&SearchOnly(*object), history, 1 << (seed % 16)).verdict();
     assert!(
         [verdict, Verdict::Unknown].contains(&limited_verdict),
         "seed {seed}: {limited_verdict:?} and not {verdict:?}"
@@ -179,9 +187,11 @@ fn assert_matches_search<O: Object + Copy>(object: &O, history: &History, seed: 
         }
     }
 
+    // Counter and log witnesses must include all earlier updates.
+    let needs_all = ["counter", "log"].contains(&object.type_name());
     // About one in 10,000 histories has a redundant operation in its witness.
-    if seed < MINIMAL_WITNESS_SEEDS {
-        for violation in &report.violations {
+    if seed < MINIMAL_WITNESS_SEEDS && !needs_all {
+        for violation in &check_with_step_limit(object, history, u64::MAX).violations {
             assert_witness_is_minimal(object, history, violation, seed);
         }
     }
@@ -199,12 +209,6 @@ fn assert_witness_is_minimal<O: Object>(
     violation: &Anomaly<u32>,
     seed: u64,
 ) {
-    // Counter and log witnesses must include all earlier updates.
-    let needs_all = ["counter", "log"].contains(&object.type_name());
-    if needs_all {
-        return;
-    }
-
     let budget = Budget {
         memory_bytes: 1 << 22,
         ..Budget::DEFAULT

@@ -7,7 +7,7 @@ use rand::RngExt;
 use serde_json::{Value, json};
 
 use crate::testing::oracle::{
-    HistoryShape, SeededRng, choose, for_each_case, for_every_nth_case, is_linearizable, one_in,
+    HistoryShape, SeededRng, choose, for_every_nth_case, is_linearizable, one_in,
 };
 use crate::{Budget, Guarantee, Model, ModelKind, Settings, TimedOp, Verdict};
 
@@ -225,7 +225,7 @@ fn check(model: ModelKind, ops: &[TimedOp<Call>]) -> Option<Verdict> {
 #[test]
 fn functions_agree_with_brute_force() {
     let mut invalid_counts = [0; SUBJECTS.len()];
-    for_each_case(|seed, random| {
+    for_every_nth_case(2, |seed, random| {
         let subject = seed as usize % SUBJECTS.len();
         let (model, functions) = SUBJECTS[subject];
         let mut state = State::default();

@@ -11,7 +11,7 @@ use crate::state_machine::kv::{command_key, eval_register_command};
 
 /// Maximum total size in bytes of the overwritten versions that are kept for stale reads. Values
 /// count with the length of their JSON encoding.
-pub(super) const MAX_OVERWRITTEN_BYTES: usize = 4 << 20;
+const MAX_OVERWRITTEN_BYTES: usize = 4 << 20;
 /// The estimated memory overhead of a version, in addition to its key and JSON value.
 const VERSION_OVERHEAD_BYTES: usize = 100;
 
@@ -37,6 +37,7 @@ pub(super) struct SequentialKv {
     /// The overwritten versions in eviction order.
     overwritten: VecDeque<OverwrittenVersion>,
     overwritten_bytes: usize,
+    pub(super) max_overwritten_bytes: usize,
 }
 
 /// One value of a key.
@@ -66,6 +67,7 @@ impl SequentialKv {
             oldest: 0,
             overwritten: VecDeque::new(),
             overwritten_bytes: 0,
+            max_overwritten_bytes: MAX_OVERWRITTEN_BYTES,
         }
     }
 
@@ -130,9 +132,9 @@ impl SequentialKv {
         self.evict_old_versions();
     }
 
-    /// Discards overwritten versions until the rest fit in `MAX_OVERWRITTEN_BYTES`.
+    /// Discards overwritten versions until the rest fit in `max_overwritten_bytes`.
     fn evict_old_versions(&mut self) {
-        while self.overwritten_bytes > MAX_OVERWRITTEN_BYTES
+        while self.overwritten_bytes > self.max_overwritten_bytes
             && let Some(version) = self.overwritten.pop_front()
         {
             if let Some(versions) = self.versions.get_mut(&version.key) {

@@ -93,7 +93,7 @@ struct Step {
 fn arb_step() -> impl Strategy<Value = Step> {
     let sessions = 0..3usize;
     let keys = 0..2usize;
-    let write_counts = prop::option::of(1..50usize);
+    let write_counts = prop::option::of(1..8usize);
     (sessions, keys, write_counts).prop_map(|(session, write_key, write_count)| Step {
         session,
         write_key,
@@ -103,16 +103,15 @@ fn arb_step() -> impl Strategy<Value = Step> {
 
 proptest! {
     /// The oracle keeps every state and assigns each session the earliest one that explains its
-    /// reads. Large values force the service to evict old versions.
+    /// reads. A small capacity forces the service to evict old versions.
     #[test]
     fn seq_kv_sessions_observe_states_in_order(
         seed: u64,
-        is_large in prop::bool::weighted(0.03),
+        capacity_bytes in prop_oneof![0..2_000usize, Just(usize::MAX)],
         steps in prop::collection::vec(arb_step(), 1..30),
     ) {
         let mut services = Services::new(seed);
-        let padding_len = if is_large { sequential::MAX_OVERWRITTEN_BYTES / 100 } else { 0 };
-        let padding = " ".repeat(padding_len);
+        services.seq_kv.max_overwritten_bytes = capacity_bytes;
         // The values of both keys after each write, and the state that each session has reached.
         let mut states = vec![[None; 2]];
         let mut seen = [0; 3];
@@ -121,7 +120,7 @@ proptest! {
             let name = format!("n{session}");
             for _ in 0..write_count {
                 let state_number = states.len();
-                let request = write(write_key, json!([state_number, padding]));
+                let request = write(write_key, json!([state_number]));
                 call(&mut services, Service::SeqKv, &name, &request);
 
                 let mut state = states[state_number - 1];

@@ -1,6 +1,7 @@
 //! Tests of campaign expansion, scheduling and error reporting.
 
 use std::collections::BTreeSet;
+use std::sync::OnceLock;
 
 use proptest::prelude::*;
 
@@ -125,8 +126,9 @@ proptest! {
     fn results_affect_only_run_order(
         results in prop::collection::vec((any::<bool>(), 0..99u64), 20),
     ) {
-        let campaign = parse("seeds = 3", RUN).expect("a campaign");
-        let mut schedule = CampaignScheduler::new(&campaign, |_, _| true, |_| false);
+        static CAMPAIGN: OnceLock<Campaign> = OnceLock::new();
+        let campaign = CAMPAIGN.get_or_init(|| parse("seeds = 3", RUN).expect("a campaign"));
+        let mut schedule = CampaignScheduler::new(campaign, |_, _| true, |_| false);
         let mut done = BTreeSet::new();
         for (has_failed, wall_ms) in results {
             let (cell, number) = schedule.start_next(false).expect("a run");

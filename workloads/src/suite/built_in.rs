@@ -124,9 +124,7 @@ mod tests {
     #[test]
     fn task_suites_start_with_two_transcripts() {
         for name in ["counter", "lww-kv", "vector-kv", "anti-entropy"] {
-            let suite = suites()
-                .find(|suite| suite.name == name)
-                .expect("the suite is built in");
+            let suite = built_in(name).expect("built in").parse().expect("a suite");
             for item in &suite.items[..2] {
                 assert!(matches!(item.kind, ItemKind::Transcript(_)), "{name}");
             }

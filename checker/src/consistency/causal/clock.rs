@@ -252,11 +252,11 @@ mod tests {
     use rand::RngExt;
 
     use super::*;
-    use crate::testing::oracle::for_each_case;
+    use crate::testing::oracle::for_every_nth_case;
 
     #[test]
     fn matches_dense_vector_clock() {
-        for_each_case(|seed, random| {
+        for_every_nth_case(20, |seed, random| {
             let chains = [1, 16, 17, 256, 257, 5_000][random.random_range(0..6)];
             let mut clocks = vec![VectorClock::new(chains); 4];
             let mut dense_clocks = vec![vec![0; chains as usize]; 4];

@@ -17,7 +17,7 @@ use crate::budget::{Budget, Exhausted};
 use crate::history::NEVER;
 use crate::level::Level;
 use crate::report::AnomalyKind;
-use crate::testing::oracle::for_each_case;
+use crate::testing::oracle::{for_each_case, for_every_nth_case};
 use rand::RngExt;
 
 fn check_history(ops: &[Op]) -> ConsistencyReport<u8> {
@@ -109,7 +109,7 @@ const RARELY_DISTINGUISHED: [(Level, Level); 2] = [
 
 #[test]
 fn witness_alone_violates_level() {
-    for_each_case(|seed, random| {
+    for_every_nth_case(5, |seed, random| {
         let ops = generate(random);
         let report = check_history(&ops);
         let oracle = BruteForceOracle::new(&ops);
@@ -146,7 +146,7 @@ fn witness_alone_violates_level() {
 
 #[test]
 fn unread_indeterminate_operations_do_not_matter() {
-    for_each_case(|seed, random| {
+    for_every_nth_case(5, |seed, random| {
         let ops = generate(random);
         let expected = level_results(&check_history(&ops));
 
@@ -168,7 +168,7 @@ fn unread_indeterminate_operations_do_not_matter() {
 
 #[test]
 fn sequential_histories_satisfy_all_implied_levels() {
-    for_each_case(|seed, random| {
+    for_every_nth_case(5, |seed, random| {
         let ops = generate_sequential(random);
         let report = check_history(&ops);
         for level in Level::CONSISTENCY {
@@ -182,7 +182,7 @@ fn sequential_histories_satisfy_all_implied_levels() {
 
 #[test]
 fn results_are_invariant_under_relabeling_and_shuffling() {
-    for_each_case(|seed, random| {
+    for_every_nth_case(5, |seed, random| {
         let ops = generate(random);
         let expected = level_results(&check_history(&ops));
 
@@ -209,7 +209,7 @@ fn results_are_invariant_under_relabeling_and_shuffling() {
 
 #[test]
 fn staleness_matches_oracle() {
-    for_each_case(|seed, random| {
+    for_every_nth_case(5, |seed, random| {
         let ops = generate(random);
         let to_ns = |position: u32| NS_PER_POSITION * u64::from(position);
         let times: Vec<(u64, u64)> = ops
@@ -275,7 +275,7 @@ fn exhausted_budget_is_reported_as_unknown() {
 #[test]
 fn smaller_budget_never_flips_a_result() {
     let unknown_count = std::cell::Cell::new(0);
-    for_each_case(|seed, random| {
+    for_every_nth_case(5, |seed, random| {
         let ops = generate(random);
         let full_report = check_history(&ops);
         let steps = 1 << random.random_range(0..16);

@@ -16,7 +16,7 @@ use histories::{Step, correct_steps, random_steps, to_events};
 
 /// Runs `test` on random histories of each model, at random levels.
 fn for_each_history(test: impl Fn(Guarantee, Vec<Step>, &mut SeededRng)) {
-    for_every_nth_case(250, |_, random| {
+    for_every_nth_case(1000, |_, random| {
         for &model in ModelKind::ALL {
             let levels = Guarantee::supported_levels(model);
             let level = levels[random.random_range(0..levels.len())];

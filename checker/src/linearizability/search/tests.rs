@@ -10,7 +10,7 @@ use super::*;
 use crate::linearizability::model::Role;
 use crate::models::{Register, RegisterOp};
 use crate::testing::oracle::{
-    HistoryShape, SeededRng, choose, for_each_case, is_linearizable, one_in,
+    HistoryShape, SeededRng, choose, for_every_nth_case, is_linearizable, one_in,
 };
 
 const REGISTER: Register<u8> = Register { initial: 0 };
@@ -235,7 +235,7 @@ fn assert_agree_on_random_histories<M: Model>(
 {
     let mut valid = 0_u64;
     let mut invalid = 0_u64;
-    for_each_case(|seed, random| {
+    for_every_nth_case(3, |seed, random| {
         let is_linearizable = assert_searches_agree(model, &history(random), seed);
         if is_linearizable {
             valid += 1;

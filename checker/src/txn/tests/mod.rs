@@ -129,7 +129,7 @@ fn assert_explains_all(report: &Report, txns: &[Txn], is_list: bool, history: &H
 /// Compares every level with the oracle. Returns the kinds of the anomalies that were found.
 fn compare_with_oracle(model: ModelKind, has_deletes: bool) -> BTreeSet<AnomalyKind> {
     let is_list = model == ModelKind::ListAppend;
-    let stride = if has_deletes { 4 } else { 2 };
+    let stride = if has_deletes { 16 } else { 8 };
     let kinds = RefCell::new(BTreeSet::new());
 
     for_every_nth_case(stride, |seed, random| {

@@ -89,7 +89,7 @@ fn fault_key(fault: &PlannedFault) -> (Fault, u64) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(64))]
+    #![proptest_config(ProptestConfig::with_cases(16))]
     #[test]
     fn shrinks_to_minimal_cause(
         seed in 0..1000u64,

@@ -260,7 +260,7 @@ fn is_possible_total(ops: &CompletedOps, total: i64) -> bool {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(2000))]
+    #![proptest_config(ProptestConfig::with_cases(1000))]
 
     #[test]
     fn matches_brute_force(

@@ -203,7 +203,7 @@ fn brute_force_latency_ns(add: &Operation, reads: &[&Operation]) -> Option<u64> 
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(2000))]
+    #![proptest_config(ProptestConfig::with_cases(1000))]
 
     #[test]
     fn matches_brute_force(

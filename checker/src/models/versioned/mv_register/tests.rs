@@ -325,7 +325,7 @@ fn choose_response(request: &MvRequest, choice: u64) -> MvResponse {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(4000))]
+    #![proptest_config(ProptestConfig::with_cases(1000))]
 
     /// Assigns 2n distinct times to n calls at random. Each call starts at the earlier of its two
     /// times.

@@ -137,7 +137,7 @@ fn line_rate_is_measured_per_second() {
 
 #[test]
 fn real_time_storm_is_reported_once_and_run_continues() {
-    let run = feed_lines(gossip(200_000, 2), None);
+    let run = feed_lines(gossip(4 * MAX_LINES_PER_REAL_SECOND, 2), None);
     assert!(!run.has_ended);
     assert_eq!(run.storm_reports.len(), 1);
     let report = &run.storm_reports[0];

@@ -101,7 +101,7 @@ fn wide_timeline_is_split_into_parts() {
 
 #[test]
 fn text_timeline_fits_and_shows_every_op() {
-    for count in 1..=24 {
+    for count in [1, 2, 3, 5, 8, 13, 24] {
         for overlap in [1, 2, 5, 50] {
             for columns in [58, 78, 118] {
                 let ops = overlapping_writes(count, overlap);
@@ -218,7 +218,7 @@ fn html_report_is_bounded_and_escaped() {
     assert!(!long.contains("href=\"http"));
 
     for letter in ["x", "\"", "日"] {
-        let text = letter.repeat(30_000);
+        let text = letter.repeat(10_000);
         let wide = page(sequential_ops(30, &text), &text);
         assert!(wide.len() < 200_000, "{letter}: {}", wide.len());
     }

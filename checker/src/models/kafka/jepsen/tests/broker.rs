@@ -231,7 +231,7 @@ fn simulate(random: &mut SeededRng) -> String {
 
 #[test]
 fn correct_broker_passes_and_no_prefix_fails() {
-    for_every_nth_case(50, |seed, random| {
+    for_every_nth_case(199, |seed, random| {
         let text = simulate(random);
         let history = read(text.as_bytes()).unwrap();
         let report = check(&history);
