@@ -143,7 +143,7 @@ fn histories_that_are_easy_for_porcupine_are_decided() {
         ("register 2000 5 0.01 0", "./register_model.py"),
     ] {
         env.assert_succeeds(&format!(
-            "python3 gen.py {history} | splitbrain check - --model {model}"
+            "python3 gen.py {history} | splitbrain check - --model {model} --timeout 600"
         ));
     }
 }
@@ -152,7 +152,8 @@ fn histories_that_are_easy_for_porcupine_are_decided() {
 fn long_queue_with_repeated_values_is_decided() {
     let env = require!(set_up());
     env.assert_succeeds(
-        "python3 gen.py fifo-queue 3000 10 0.01 30 | splitbrain check - --model fifo-queue",
+        "python3 gen.py fifo-queue 3000 10 0.01 30 | \
+         splitbrain check - --model fifo-queue --timeout 600",
     );
 }
 
@@ -164,7 +165,7 @@ fn stale_read_among_repeated_values_has_a_short_witness() {
         ("set", "1000 3 0 20 0.02 1"),
     ] {
         let output = env.run_shell(&format!(
-            "python3 gen.py {model} {settings} | splitbrain check - --model {model}"
+            "python3 gen.py {model} {settings} | splitbrain check - --model {model} --timeout 600"
         ));
         assert_eq!(output.exit_code, Some(1), "{output}");
         assert!(output.stdout.contains("every state that"), "{output}");

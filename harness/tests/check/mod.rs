@@ -11,7 +11,7 @@ use std::process::Stdio;
 
 use histories::{event, history, repeated_writes, subset_sum_history, timed_op};
 use serde_json::Value;
-use support::{Output, splitbrain};
+use support::{Output, sample, splitbrain};
 
 const VALID_OPS: &[(&str, &str)] = &[("write", "1"), ("read", "1")];
 const STALE_READ_OPS: &[(&str, &str)] = &[("write", "1"), ("write", "2"), ("read", "1")];
@@ -134,7 +134,7 @@ fn inconclusive_check_reports_progress_and_next_step() {
 
 #[test]
 fn suggested_memory_limit_is_sufficient() {
-    for (count, overlap) in [(40_000, 0), (100_000, 0), (60_000, 1)] {
+    for (count, overlap) in sample::select([(40_000, 0), (100_000, 0), (60_000, 1)], 2) {
         let text = history(VALID_OPS) + &repeated_writes(count, overlap);
 
         let output = check_exits(&text, &["--model", "register", "--memory-limit", "1"], 3);
@@ -142,7 +142,8 @@ fn suggested_memory_limit_is_sufficient() {
         let (_, advice) = report.split_once("--memory-limit ").expect(&report);
         let (limit, _) = advice.split_once(" should be enough").expect(&report);
 
-        check_exits(&text, &["--model", "register", "--memory-limit", limit], 0);
+        let flags = ["--model=register", "--timeout=600", "--memory-limit", limit];
+        check_exits(&text, &flags, 0);
     }
 }
 

@@ -71,7 +71,7 @@ fn counter_tutorial_holds_true() {
     env.check_doc_page("tutorials/counter.md");
 }
 
-/// The tutorial ends with a complete Raft implementation, which must pass with `$SEEDS` seeds.
+/// The tutorial ends with a complete Raft implementation, which must pass under faults.
 #[test]
 fn raft_tutorial_holds_true() {
     let env = require!(TestEnv::with_exact_replay());
@@ -113,4 +113,35 @@ fn maelstrom_guide_holds_true() {
 fn server_guide_holds_true() {
     let env = require!(TestEnv::with_tools(&["redis-server"]));
     env.check_doc_page("how-to/test-a-server.md");
+}
+
+#[test]
+fn model_guide_holds_true() {
+    let env = require!(TestEnv::with_exact_replay());
+    env.check_doc_page("how-to/write-a-model.md");
+
+    // The guide leaves a workload, a model and a node that is correct only on its own.
+    let run = env.run_json("test -w ./auction.toml --bin ./node.py --node-count 2 --seed 1");
+    assert_eq!(run["verdict"], "invalid");
+    assert_eq!(env.run_json("check runs/latest")["checks"], run["checks"]);
+    env.assert_prints(
+        "cd runs; splitbrain replay latest",
+        0,
+        "The replay is identical",
+    );
+
+    // Another user does not run the model that a stranger's run names.
+    let output = env
+        .assert_exits("XDG_STATE_HOME=$PWD/other splitbrain check runs/latest", 3)
+        .stdout;
+    assert!(output.contains("was not started"), "{output}");
+
+    // A foreign run cannot even select a model that this user has approved.
+    env.assert_succeeds("echo '# edited' >> runs/latest/workload.toml");
+    let output = env.assert_exits("splitbrain check runs/latest", 3).stdout;
+    assert!(output.contains("was not started"), "{output}");
+
+    env.write("model.py", "#!/usr/bin/env python3\n1 / 0");
+    let run = env.run_json("test -w ./auction.toml --bin ./node.py --seed 1");
+    assert_eq!(run["verdict"], "unknown", "{run}");
 }

@@ -3,6 +3,7 @@
 
 use support::program::python_node;
 use support::run::RunBuilder;
+use support::test_env::TestEnv;
 use support::{host, require};
 
 /// A node that responds to ten requests and then loops forever.
@@ -112,4 +113,23 @@ fn leftover_files_do_not_block_runs() {
             "{outcome}"
         );
     }
+}
+
+#[test]
+fn hard_searches_end() {
+    let env = require!(TestEnv::with_any_clock());
+    env.assert_succeeds("cp $FIXTURES/histories/* .");
+    let store_flags = "--clients 20 --keys 200 --writes-per-key 0 --lag 100";
+    let checker = "splitbrain check - --level serializable";
+
+    let serializable = format!("python3 store.py serializable 5000 {store_flags} | {checker}");
+    env.assert_prints(&serializable, 0, "PASS");
+
+    let snapshot = format!("python3 store.py snapshot 3000 {store_flags} | {checker} --timeout 1");
+    env.assert_prints(&snapshot, 3, "UNKNOWN\nTry --timeout 10");
+
+    // Fewer timeouts keep this fast in a debug build.
+    let stale_read =
+        "sed 1,10d revisions-stale-read.jsonl | splitbrain check - --model ./revisions.py";
+    env.assert_prints(stale_read, 1, "FAIL\nthese 3 operations");
 }

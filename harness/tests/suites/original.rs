@@ -1,8 +1,9 @@
 //! Grades the reference nodes with the suites of the five original exercises. A correct node must
 //! earn full points, and a buggy one must fail.
 
-use support::require;
 use support::test_env::TestEnv;
+use support::{is_nightly, require};
+use workloads::suite::built_in;
 
 /// A stub for `go build`, so that the quorum suite runs the reference programs without Go. The
 /// file `args` in each program's directory selects the program.
@@ -19,11 +20,23 @@ fn assert_grade(env: &TestEnv, args: &str, verdict: &str) {
     assert_eq!(has_full_points, verdict == "valid", "{args}: {grade:#}");
 }
 
-/// Asserts that the reference node passes the whole suite, and fails `item` with `bug`.
+/// Returns the flags that select the items of `suite`. Its long outage takes almost as long as all
+/// other items together, so only the nightly job includes it.
+fn item_flags(suite: &str) -> String {
+    let suite = built_in(suite).expect("built in").parse().expect("a suite");
+    suite
+        .items
+        .iter()
+        .filter(|item| item.id != "long-outage" || is_nightly())
+        .map(|item| format!("--item {} ", item.id))
+        .collect()
+}
+
+/// Asserts that the reference node passes the suite, and fails `item` with `bug`.
 fn assert_suite_grades(suite: &str, item: &str, bug: &str) {
     let env = require!(TestEnv::new());
     let args = format!("{suite} --bin splitbrain -- node {suite}");
-    assert_grade(&env, &args, "valid");
+    assert_grade(&env, &(item_flags(suite) + &args), "valid");
 
     let buggy_args = format!("--item {item} {args} --bug {bug}");
     assert_grade(&env, &buggy_args, "invalid");
@@ -64,7 +77,9 @@ fn quorum_kv() {
     }
     let env = env.with_path_dir("bin");
 
-    assert_grade(&env, "quorum-kv --dir correct", "valid");
+    // `suites::quorum_kv` runs the reference programs on all items.
+    let items = "--item peer2-left-out --item highest-version --item coordinator-dies";
+    assert_grade(&env, &format!("quorum-kv {items} --dir correct"), "valid");
     assert_grade(
         &env,
         "quorum-kv --item peer2-left-out --dir buggy",

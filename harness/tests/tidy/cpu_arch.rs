@@ -1,7 +1,7 @@
 //! Checks that architecture-specific code stays in one directory, so that a port to a new CPU
 //! touches nothing else.
 
-use std::collections::BTreeSet;
+use regex::Regex;
 
 use super::assert_no_violations;
 use super::sources::{collect_files, rust_sources};
@@ -23,18 +23,14 @@ fn arch_specific_code_stays_in_arch_dir() {
         collect_files("harness", extension, &mut files);
     }
     files.retain(|file| !file.path.starts_with(ARCH_DIR) && file.path != file!());
-    let register_names: BTreeSet<&str> = REGISTERS.split(' ').collect();
+    let tokens = ARCH_TOKENS.replace(' ', "|");
+    let registers = REGISTERS.replace(' ', "|");
+    let pattern = Regex::new(&format!(r"(?-u){tokens}|\b(?:{registers})\b")).expect("valid");
 
     let mut violations = Vec::new();
     for file in files {
-        let tokens = ARCH_TOKENS
-            .split(' ')
-            .filter(|token| file.text.contains(token));
-        let registers = file
-            .text
-            .split(|character: char| !character.is_alphanumeric() && character != '_')
-            .filter(|word| register_names.contains(word));
-        for token in tokens.chain(registers) {
+        for found in pattern.find_iter(&file.text) {
+            let token = found.as_str();
             violations.push(format!("{}: `{token}` belongs in {ARCH_DIR}", file.path));
         }
     }

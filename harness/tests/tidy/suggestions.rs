@@ -16,8 +16,7 @@ const PLACEHOLDER: &str = "7";
 
 /// Returns the string literals of the production code and the lines of our help texts.
 fn messages() -> Vec<String> {
-    let token =
-        Regex::new(r#"//.*|'\\?.'|r\#"(?s:.*?)"\#|"((?:[^"\\]|\\(?s:.))*)""#).expect("valid");
+    let token = Regex::new(r#"//.*|'\\?.'|r\#"(?s:.*?)"\#|"(?:[^"\\]|\\(?s:.))*""#).expect("valid");
     let continuation = Regex::new(r"\\\n\s*").expect("valid");
     let mut files = rust_sources();
     files.retain(|file| !file.is_test() && file.path.contains("/src/"));
@@ -26,10 +25,12 @@ fn messages() -> Vec<String> {
 
     let mut messages = Vec::new();
     for file in &files {
-        for captures in token.captures_iter(file.without_tests()) {
-            // Comments, characters and raw strings match without the group.
-            if let Some(literal) = captures.get(1) {
-                let message = continuation.replace_all(literal.as_str(), "");
+        for found in token.find_iter(file.without_tests()) {
+            // The other tokens are comments, characters and raw strings.
+            if let Some(rest) = found.as_str().strip_prefix('"')
+                && let Some(literal) = rest.strip_suffix('"')
+            {
+                let message = continuation.replace_all(literal, "");
                 messages.push(message.replace("\\n", "\n"));
             }
         }

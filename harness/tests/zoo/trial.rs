@@ -39,6 +39,11 @@ pub(crate) fn trial_options(workload: &str, node_count: usize, nemesis: &[Fault]
     }
 }
 
+/// Returns the options under which `bug` shows.
+pub(crate) fn bug_options(bug: &Bug) -> RunOptions {
+    trial_options(&bug.node, bug.node_count, &bug.nemesis)
+}
+
 /// Simulates one run of the reference node, optionally with a bug, and returns the report.
 pub(crate) fn run_trial(
     node: &str,
@@ -60,8 +65,7 @@ pub(crate) fn overall_verdict(report: &RunReport) -> Verdict {
 ///
 /// Panics if the run finds only other anomalies, which means that the list in the workload file is
 /// wrong.
-pub(crate) fn detects_bug(bug: &Bug, seed: u64) -> bool {
-    let options = trial_options(&bug.node, bug.node_count, &bug.nemesis);
+pub(crate) fn detects_bug(bug: &Bug, seed: u64, options: RunOptions) -> bool {
     let report = run_trial(&bug.node, Some(&bug.name), seed, options);
 
     let kinds: Vec<&str> = report

@@ -1,15 +1,14 @@
 //! Generates the requirement tables of the built-in cluster suites.
 
 use workloads::Requirement;
-use workloads::suite::BUILT_IN;
+use workloads::suite::Suite;
 
 use super::markdown::{inline_code, table};
 
 /// Returns a heading and a table for each suite that has requirements.
-pub(crate) fn render_requirements() -> String {
+pub(crate) fn render_requirements(suites: &[Suite]) -> String {
     let mut sections = Vec::new();
-    for built_in in BUILT_IN {
-        let suite = built_in.parse().expect("a suite");
+    for suite in suites {
         if suite.requirements.is_empty() {
             continue;
         }

@@ -12,6 +12,8 @@ mod zoo;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use workloads::suite::{BUILT_IN, Suite};
+
 use super::language_table::Measurements;
 
 fn docs_dir() -> PathBuf {
@@ -19,7 +21,7 @@ fn docs_dir() -> PathBuf {
 }
 
 /// Returns every fully generated page except the zoo as (path relative to `docs/`, contents).
-fn generated_pages() -> Vec<(String, String)> {
+fn generated_pages(suites: &[Suite]) -> Vec<(String, String)> {
     let mut pages = vec![
         (
             "reference/anomalies.md".to_owned(),
@@ -38,12 +40,12 @@ fn generated_pages() -> Vec<(String, String)> {
     ];
     for workload in workloads::built_in_workloads() {
         let name = format!("reference/workloads/{}.md", workload.name);
-        pages.push((name, workload::render_page(workload)));
+        pages.push((name, workload::render_page(workload, suites)));
     }
     pages
 }
 
-/// Renders the page with the measurements from `make nightly JOB=exact`.
+/// Renders the page with the measurements from `make nightly JOB=determinism`.
 fn languages_page() -> String {
     let data = include_str!("../../fixtures/measurements/languages.json");
     let measurements: Measurements = serde_json::from_str(data).expect("invalid languages.json");
@@ -60,7 +62,7 @@ struct Section {
 }
 
 /// Returns every generated section of a handwritten page.
-fn generated_sections() -> Vec<Section> {
+fn generated_sections(suites: &[Suite]) -> Vec<Section> {
     vec![
         Section {
             page: "how-to/write-a-node.md",
@@ -70,7 +72,7 @@ fn generated_sections() -> Vec<Section> {
         Section {
             page: "reference/cluster-exercises.md",
             marker: "requirements",
-            text: clusters::render_requirements(),
+            text: clusters::render_requirements(suites),
         },
         Section {
             page: "reference/formats.md",
@@ -115,14 +117,19 @@ fn replace_section(section: &Section) -> String {
 
 #[test]
 fn generated_documents_are_up_to_date() {
+    let suites: Vec<Suite> = BUILT_IN
+        .iter()
+        .map(|suite| suite.parse().expect("a suite"))
+        .collect();
+
     let mut failures = Vec::new();
-    for (path, text) in generated_pages() {
+    for (path, text) in generated_pages(&suites) {
         if let Err(failure) = check_or_update(&path, &text) {
             failures.push(failure);
         }
     }
 
-    for section in generated_sections() {
+    for section in generated_sections(&suites) {
         let text = replace_section(&section);
         if let Err(failure) = check_or_update(section.page, &text) {
             failures.push(failure);

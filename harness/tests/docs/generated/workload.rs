@@ -1,7 +1,7 @@
 //! Generates a reference page for each workload, and their index.
 
 use workloads::fault::Fault;
-use workloads::suite::{BUILT_IN, ItemKind, Suite};
+use workloads::suite::{ItemKind, Suite};
 use workloads::{Workload, built_in_workloads};
 
 use super::markdown::{GENERATED_NOTICE, code_block, inline_code, paragraph, table};
@@ -38,8 +38,8 @@ pub(crate) fn render_index() -> String {
     )
 }
 
-/// Renders the reference page of one workload.
-pub(crate) fn render_page(workload: &Workload) -> String {
+/// Renders the reference page of one workload, including those of the `suites` that grade it.
+pub(crate) fn render_page(workload: &Workload, suites: &[Suite]) -> String {
     let mut sections = vec![format!(
         "# {}: {}\n\n{GENERATED_NOTICE}\n{}",
         workload.name,
@@ -52,12 +52,9 @@ pub(crate) fn render_page(workload: &Workload) -> String {
     sections.push(format!("## Requests\n\n{}", requests_section(workload)));
     sections.push(format!("## Checks\n\n{}", checks_section(workload)));
 
-    for built_in in BUILT_IN {
-        // The `workloads` crate tests that every suite parses.
-        if let Ok(suite) = built_in.parse()
-            && runs_only(&suite, &workload.name)
-        {
-            sections.push(suite_section(built_in.name, &suite));
+    for suite in suites {
+        if runs_only(suite, &workload.name) {
+            sections.push(suite_section(suite));
         }
     }
 
@@ -147,7 +144,7 @@ fn runs_only(suite: &Suite, workload: &str) -> bool {
     !workloads.is_empty() && workloads.iter().all(|name| *name == workload)
 }
 
-fn suite_section(name: &str, suite: &Suite) -> String {
+fn suite_section(suite: &Suite) -> String {
     let rows = suite.items.iter().map(|item| {
         vec![
             inline_code(&item.id),
@@ -161,7 +158,7 @@ fn suite_section(name: &str, suite: &Suite) -> String {
         Some(notes) => format!("\n{}", paragraph(notes)),
         None => String::new(),
     };
-    format!("## Grading suite `{name}`\n\n{items}{notes}")
+    format!("## Grading suite `{}`\n\n{items}{notes}", suite.name)
 }
 
 fn try_it_section(workload: &Workload) -> String {

@@ -5,7 +5,7 @@ use nodes::quorum::QUORUM_KV;
 use workloads::{Bug, built_in_workloads};
 
 use super::markdown::{GENERATED_NOTICE, code_block, inline_code, paragraph, table};
-use crate::zoo::trial::{detects_bug, workload_bugs};
+use crate::zoo::trial::{bug_options, detects_bug, workload_bugs};
 
 /// The number of runs with which the page measures how often a bug is detected.
 const SEEDS_PER_BUG: u64 = 5;
@@ -90,7 +90,7 @@ fn format_list(names: &[impl ToString]) -> String {
 
 fn bug_row(bug: &Bug) -> Vec<String> {
     let caught = (0..SEEDS_PER_BUG)
-        .filter(|seed| detects_bug(bug, *seed))
+        .filter(|seed| detects_bug(bug, *seed, bug_options(bug)))
         .count();
     let faults = if bug.nemesis.is_empty() {
         "none".to_owned()

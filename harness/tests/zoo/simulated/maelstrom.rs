@@ -4,7 +4,7 @@ use checker::Verdict;
 use workloads::RunOptions;
 use workloads::checks::RunReport;
 
-use crate::zoo::trial::{overall_verdict, run_trial, trial_options, workload_bugs};
+use crate::zoo::trial::{bug_options, overall_verdict, run_trial, trial_options, workload_bugs};
 
 /// Bugs that Maelstrom does not detect, as (workload, bug).
 const MISSED_BY_MAELSTROM: [(&str, &str); 11] = [
@@ -29,7 +29,8 @@ fn run_bug(workload: &str, bug_name: &str, lenient: bool) -> RunReport {
         .expect(bug_name);
     let options = RunOptions {
         lenient,
-        ..trial_options(workload, bug.node_count, &bug.nemesis)
+        time_limit: 3.0,
+        ..bug_options(bug)
     };
     run_trial(workload, Some(bug_name), 1, options)
 }

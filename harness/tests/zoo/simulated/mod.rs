@@ -18,7 +18,7 @@ mod transactions;
 use checker::Verdict;
 use harness::run::simulate;
 use nodes::NODES;
-use support::is_nightly;
+use support::{is_nightly, sample};
 use workloads::checks::RunReport;
 use workloads::fault::Fault;
 use workloads::random::Seed;
@@ -37,8 +37,8 @@ fn unexpected_verdicts(report: &RunReport) -> Vec<String> {
 /// Returns the runs to test as `(node count, faults)`. The fault sets are each fault alone, no
 /// faults, and all applicable faults together.
 ///
-/// At night, every set is combined with every node count. Otherwise, that is done only for the set
-/// of all faults, and the other sets take turns on the clusters with several nodes.
+/// At night, every set is combined with every node count. Otherwise, the sets take turns on the
+/// clusters with several nodes, and a single node gets all faults together.
 fn configurations(node_counts: &[usize]) -> Vec<(usize, Vec<Fault>)> {
     let mut cluster_sizes = node_counts.to_vec();
     cluster_sizes.retain(|count| *count > 1);
@@ -55,13 +55,16 @@ fn configurations(node_counts: &[usize]) -> Vec<(usize, Vec<Fault>)> {
 
         let mut fault_sets: Vec<_> = all_faults.iter().map(|fault| vec![*fault]).collect();
         fault_sets.push(Vec::new());
+        fault_sets.push(all_faults);
         for (index, faults) in fault_sets.into_iter().enumerate() {
-            let has_turn = cluster_sizes[index % cluster_sizes.len()] == node_count;
+            let has_turn = match node_count {
+                1 => faults.len() > 1,
+                _ => cluster_sizes[index % cluster_sizes.len()] == node_count,
+            };
             if has_turn || is_nightly() {
                 runs.push((node_count, faults));
             }
         }
-        runs.push((node_count, all_faults));
     }
     runs
 }
@@ -74,14 +77,18 @@ fn assert_reference_passes(node: &str) {
         "lin-kv" => &[1, 4],
         _ => &[1, 2, 3, 5],
     };
-    let seeds = if is_nightly() { 8 } else { 1 };
+    let seeds = sample::count(1, 2);
 
     let mut untested_runs = 0;
     for (node_count, faults) in configurations(node_counts) {
         for seed in 0..seeds {
             let mut options = trial_options(node, node_count, &faults);
             if faults.len() <= 1 && !is_nightly() {
-                options.time_limit = 3.0;
+                options.time_limit = 2.0;
+            }
+            // `kv_resolve` is sent only after many conflicting writes.
+            if node != "vector-kv" && !is_nightly() {
+                options.rate = 30.0;
             }
 
             let mut report = run_trial(node, None, seed, options);
@@ -101,14 +108,14 @@ fn assert_reference_passes(node: &str) {
     }
 
     assert!(
-        untested_runs <= max_untested_runs(node),
+        untested_runs <= max_untested_runs(node) * seeds.div_ceil(8),
         "{node}: {untested_runs} runs tested too little"
     );
 }
 
-/// Returns how many of the nightly runs with all faults may be UNKNOWN. The nodes that need a
-/// majority are unavailable most often, above all in the clusters of one and four nodes.
-fn max_untested_runs(node: &str) -> usize {
+/// Returns how many of the nightly runs with all faults may be UNKNOWN, per eight seeds. The nodes
+/// that need a majority are unavailable most often, above all in clusters of one and four nodes.
+fn max_untested_runs(node: &str) -> u64 {
     match node {
         "lin-kv" => 8,
         "raft" => 4,

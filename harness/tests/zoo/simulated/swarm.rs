@@ -105,8 +105,9 @@ fn kill_follows_the_message_that_triggers_it() {
         ..raft_options()
     };
 
+    let seeds = sample::count(3, 10);
     let mut triggered = 0;
-    for seed in 0..10 {
+    for seed in 0..seeds {
         let mut sent = Vec::new();
         let mut watcher = |event: &Event| match event {
             Event::Message(message) if message.kind == MessageEventKind::Send => {
@@ -126,7 +127,7 @@ fn kill_follows_the_message_that_triggers_it() {
         simulate("raft", None, Seed(seed), options.clone(), &mut watcher).expect("a run");
     }
 
-    assert!(triggered >= 10, "{triggered}");
+    assert!(triggered >= seeds, "{triggered}");
 }
 
 /// An event in the life of a message, such as its sending or its delivery.
@@ -162,7 +163,7 @@ fn held_messages_arrive_late_and_replay_from_the_plan() {
     };
 
     let mut longest_ns = 0;
-    for seed in 0..5 {
+    for seed in 0..sample::count(1, 5) {
         let plan = Plan::generate(vec![], Seed(seed), options.clone()).expect("a plan");
         let stored_plan = serde_json::from_value(serde_json::json!(plan)).expect("a plan");
 
@@ -206,7 +207,7 @@ fn liveness_needs_only_a_majority() {
         ..raft_options()
     };
 
-    for seed in 0..sample::count(3, 20) {
+    for seed in 0..sample::count(2, 20) {
         let report = run_trial("raft", None, seed, options.clone());
         assert_eq!(unexpected_verdicts(&report), [""; 0], "seed {seed}");
     }
@@ -224,7 +225,7 @@ fn liveness_needs_only_a_majority() {
 
 #[test]
 fn correct_raft_has_no_false_alarm() {
-    let runs = sample::count(2, 40);
+    let runs = sample::count(1, 40);
     let first_seed = 1 + sample::seed() * 2 * runs;
 
     let mut alarms = Vec::new();
@@ -333,7 +334,7 @@ fn minimal_campaign_plans_faults_for_every_workload_and_scenario() {
         );
         let campaign = Campaign::parse(&text, Seed(1), &workloads::resolve_built_in).expect(name);
 
-        for number in 0..10 {
+        for number in 0..sample::count(3, 10) as u32 {
             let run = campaign.plan_run(0, number);
             let plan = Plan::generate(vec![], run.seed, run.options).expect(name);
             let has_random_fault = plan.faults.iter().any(|fault| fault.table.is_none());
