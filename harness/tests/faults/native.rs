@@ -5,7 +5,7 @@ use support::{host, repo_root, require};
 use super::machine::{SET, set_up};
 
 #[test]
-#[ignore = "needs root and loop devices: run `make nightly JOB=ext4`"]
+#[ignore = "needs root and loop devices: run `make nightly JOB=linux`"]
 fn stores_lose_data_exactly_if_they_do_natively() {
     require!(host::root());
     let env = require!(set_up());

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use support::proc::{self, find_pids_by_arg, poll_until, process_state};
+use support::proc::{find_pids_by_arg, poll_until, process_state};
 use support::program::{Program, python_node, python_script};
 use support::run::{RunBuilder, RunOutput};
 use support::{host, require};
@@ -234,7 +234,9 @@ fn reference_node_passes_under_every_fault() {
 
     let mut runs = Vec::new();
     for (fault, program) in &programs {
-        let run = run_with_faults("broadcast", program, fault.as_str()).spawn();
+        let run = run_with_faults("broadcast", program, fault.as_str())
+            .flag("--rate", "10")
+            .spawn();
         runs.push((fault, run));
     }
 

@@ -320,7 +320,7 @@ fn start_and_kill_grader(env: &TestEnv, full_duration_ns: u64, trial: u64) {
     grader.wait().expect("failed to wait for the grader");
 }
 
-/// Kills `grade --all` `$KILLS` times (default 2), and every second time also its workers.
+/// Kills `grade --all` repeatedly, and every second time also its workers.
 #[test]
 fn killed_class_resumes_with_the_same_csv() {
     let env = require!(echo_env());

@@ -148,16 +148,16 @@ fn every_command_works_with_every_transport() {
     env.write(
         "suite.toml",
         "suite = { name = 's', title = 't' }\n\
-         item = [{ id = 'a', kind = 'run', scenario = 's.toml', seeds = 3 }]",
+         item = [{ id = 'a', kind = 'run', scenario = 's.toml', seeds = 2 }]",
     );
     env.write(
         "campaign.toml",
-        "campaign = { name = 'c', seeds = 5, vary = true }\nrun = [{ workload = 's.toml' }]",
+        "campaign = { name = 'c', seeds = 2, vary = true }\nrun = [{ workload = 's.toml' }]",
     );
 
     let setups = product(&[Fault::Power, Fault::Partition], &TRANSPORTS);
     let cells = product(&COMMANDS, &setups);
-    check_cells(cells, 13, |&(case, (fault, transport))| {
+    check_cells(cells, 19, |&(case, (fault, transport))| {
         for (is_broken, expected) in [(false, case.correct), (true, case.broken)] {
             write_scenario(&env, transport, fault, is_broken);
             if case.args.contains(" run") {

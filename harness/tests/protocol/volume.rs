@@ -3,10 +3,10 @@
 
 use std::fs;
 
-use support::proc::{self, peak_memory_mb, poll_until};
+use support::proc::{peak_memory_mb, poll_until};
 use support::program::python_node;
 use support::run::{RunBuilder, RunOutput};
-use support::{Skip, host, require};
+use support::{Skip, host, require, sample};
 use workloads::event::MessageEventKind;
 
 use crate::replay::journal::{messages, read_events};
@@ -155,7 +155,8 @@ fn endless_responses_and_garbage_are_storms() {
         ("write('Hello\\n')", "were not valid messages"),
     ];
 
-    for (statement, part) in cases {
+    // The unit tests of the engine cover each kind of storm.
+    for (statement, part) in sample::select(cases, 3) {
         let functions = format!("def on(m):\n    while True: {statement}");
         let node = require!(python_node(&functions));
         let run = RunBuilder::echo(&node).flag("--time-limit", "5");

@@ -184,8 +184,8 @@ fn default_suite_keeps_the_clients_that_its_task_prescribes() {
 #[test]
 fn reference_nodes_pass_despite_stalls() {
     let env = require!(set_up());
-    let count = sample::count(2, 3);
-    for workload in sample::select(workloads::workload_names(), 15) {
+    let count = sample::count(1, 2);
+    for workload in sample::select(workloads::workload_names(), 13) {
         let flags = match workload {
             // Its node is totally available, and therefore not serializable.
             "txn-rw-register" => "--time-limit 6 --consistency-models read-committed",

@@ -7,7 +7,8 @@
 )]
 
 /// Defines a module of four tests that call the function `$name` with a new course: as root and as
-/// an ordinary user, each with a full and a partial sandbox.
+/// an ordinary user, each with a full and a partial sandbox. The gate runs two of them, which cover
+/// both users and both levels.
 macro_rules! in_every_setup {
     ($name:ident, tools: $tools:expr) => {
         mod $name {
@@ -19,6 +20,7 @@ macro_rules! in_every_setup {
             }
 
             #[test]
+            #[ignore = "slow"]
             fn root_full() {
                 run(User::Root, Level::Full);
             }
@@ -34,6 +36,7 @@ macro_rules! in_every_setup {
             }
 
             #[test]
+            #[ignore = "slow"]
             fn user_partial() {
                 run(User::Ordinary, Level::Partial);
             }

@@ -4,7 +4,7 @@
 use serde_json::Value;
 use support::host::{self, Feature};
 use support::test_env::TestEnv;
-use support::{Skip, require};
+use support::{Skip, require, sample};
 
 use crate::scenarios::fixture::find_check;
 
@@ -123,7 +123,7 @@ fn unusual_protocols_are_not_flagged_as_side_channels() {
     let env = require!(TestEnv::new());
 
     for style in ["leader", "mask", "packed", "early", "relay"] {
-        for workload in ["broadcast", "g-counter"] {
+        for workload in sample::select(["broadcast", "g-counter"], 2) {
             let run = env.run_json(&format!(
                 "test -w {workload} {SHORT_RUN_FLAGS} --timeout 100 \
                  --nemesis isolate,kill,pause,duplicate,reorder \

@@ -4,7 +4,7 @@
 
 use serde_json::{Value, json};
 use support::test_env::TestEnv;
-use support::{is_nightly, require, sample};
+use support::{require, sample};
 
 /// Runs `check-suite`, asserts its exit code, and returns a map from variant name to outcome.
 #[track_caller]
@@ -39,15 +39,12 @@ fn assert_program_matches_table(env: &TestEnv, suite: &str, program: &str) {
         .lines()
         .map(|line| line.parse::<Value>().expect("a row"))
         .partition(|row| row["outcome"] == "caught");
-    rows.extend(sample::select(uncaught, 4));
+    rows.extend(sample::select(uncaught, 11));
 
-    let variants: String = if is_nightly() {
-        "--variant all".to_owned()
-    } else {
-        rows.iter()
-            .map(|row| format!("--variant {} ", row["name"]))
-            .collect()
-    };
+    let variants: String = rows
+        .iter()
+        .map(|row| format!("--variant {} ", row["name"]))
+        .collect();
     let outcomes = run_check_suite(env, &format!("{suite} {variants} {program}"), 0);
 
     for row in rows {

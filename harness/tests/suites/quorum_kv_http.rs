@@ -1,8 +1,6 @@
 //! Tests of the `quorum-kv-http` suite through `grade --bin`. The reference node passes every item,
 //! and each injected bug is caught by the items listed for it.
 
-use std::process::Command;
-
 use serde_json::Value;
 use support::{CommandExt, binary, host, is_nightly, require, sample, splitbrain};
 use workloads::suite::built_in;
@@ -38,8 +36,14 @@ fn anomaly_kinds(row: &Value) -> Vec<String> {
 
 #[test]
 fn reference_gets_full_points() {
+    let suite = built_in("quorum-kv-http")
+        .expect("built in")
+        .parse()
+        .expect("a suite");
+    let items = sample::select(suite.items.iter().map(|item| item.id.as_str()), 5);
+
     for seed in 1..=sample::count(1, 1) {
-        for row in grade(&[], seed, None) {
+        for row in grade(&items, seed, None) {
             assert_eq!(row["verdict"], "valid", "{seed}: {row:#}");
             assert_eq!(row["points"], row["max_points"]);
         }

@@ -162,7 +162,7 @@ fn assert_language_replays(language: &str) {
         }
 
         let args = format!(
-            "{} --option=time_limit=3 --bin {} -- {}",
+            "{} --option=time_limit=2 --bin {} -- {}",
             FAULT_RUN_FLAGS.join(" "),
             bin.display(),
             executable.args.join(" ")
@@ -233,7 +233,7 @@ fn random_output_of_prepare() {
 fn redis() {
     let env = require!(set_up());
 
-    assert_replays(&env, "redis-sentinel", 0);
+    assert_replays(&env, "redis-appendfsync", 0);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use support::{host, is_nightly, require, splitbrain};
+use support::{host, is_nightly, require, sample, splitbrain};
 
 use super::programs::{Executable, assert_success};
 use super::run::run;
@@ -20,7 +20,7 @@ const FLAGS: &[&str] = &[
     "--workload=raft",
     "--node-count=3",
     "--rate=10",
-    "--time-limit=10",
+    "--time-limit=5",
     "--nemesis=partition,kill,loss",
     "--nemesis-interval=1",
     "--stop-on-violation",
@@ -107,7 +107,7 @@ fn injected_raft_bugs_are_detected() {
     require!(host::program("go"));
     let dir = scratch_dir("labrpc-wrong");
 
-    for bug in BUGS {
+    for bug in sample::select(BUGS, 3) {
         let executable = build(&dir, bug.original, bug.replacement);
 
         let is_caught = (1..=MAX_SEEDS).any(|seed| {

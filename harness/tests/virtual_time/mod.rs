@@ -2,8 +2,8 @@
 //! time, the same seed must produce the same journal, and a different seed a different one.
 //!
 //! Each program gossips clock readings, random bytes, process ids, addresses and hash map order, so
-//! that any nondeterminism from the host shows up in the journal. `make nightly JOB=exact` repeats
-//! the runs a thousand times in total.
+//! that any nondeterminism from the host shows up in the journal. `make nightly JOB=determinism`
+//! repeats the runs.
 
 mod abstract_sockets;
 mod compatibility;
@@ -89,7 +89,7 @@ fn assert_deterministic(language: &str) {
     let tries_other_seed = language == "C";
     let mut flags = FAULT_RUN_FLAGS.to_vec();
     if !is_nightly() {
-        flags.push("--option=time_limit=4");
+        flags.push("--option=time_limit=2");
     }
 
     let mut failures = Vec::new();

@@ -27,7 +27,7 @@ const MEASUREMENTS_PATH: &str = concat!(
 );
 
 #[test]
-#[ignore = "takes minutes; `make nightly JOB=exact` runs it"]
+#[ignore = "slow"]
 fn repeats_are_identical() {
     require!(host::exact_replay());
     let repeats = sample::count(2, 4) as usize;

@@ -51,7 +51,7 @@ fn correct_programs_pass_and_bugs_fail_expected_checks() {
 fn templates_work_for_http_store() {
     let env = require!(TestEnv::with_any_clock());
     let run = format!(
-        "test {CATALOG_DIR}/files/quorum-kv-http.toml \
+        "test {CATALOG_DIR}/files/quorum-kv-http.toml --seed 1 --time-limit 2 \
          --bin python3 -- {CATALOG_DIR}/programs/http_store.py"
     );
 

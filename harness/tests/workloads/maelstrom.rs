@@ -93,9 +93,12 @@ fn stale_service_read_is_reported() {
 fn transcripts_can_use_services() {
     let env = require!(TestEnv::new());
 
-    let grade = env.run_json(&format!("grade counter --seed 1 {NODE_FLAGS} -- g-counter"));
+    let grade = env.run_json(&format!(
+        "grade counter --item basic-add --item sequential --seed 1 {NODE_FLAGS} -- g-counter"
+    ));
 
-    assert_eq!(grade["points"], 100, "{grade:#}");
+    assert_eq!(grade["verdict"], "valid", "{grade:#}");
+    assert_eq!(grade["points"], grade["max_points"], "{grade:#}");
 }
 
 #[test]

@@ -77,7 +77,7 @@ fn rate_limiter_must_match_token_bucket() {
         ("limiter_steps.py -- 10 25 10", limit),
         ("limiter_steps.py -- 10 15 10", fair),
     ] {
-        let failed = failures(&env, "-w rate-limiter", program);
+        let failed = failures(&env, "-w rate-limiter --rate 80 --time-limit 8", program);
         assert_eq!(failed, expected, "{program}");
     }
 }

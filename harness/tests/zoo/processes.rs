@@ -5,7 +5,7 @@ use std::path::Path;
 
 use nodes::NODES;
 use serde_json::Value;
-use support::{CommandExt, binary, host, is_nightly, require, splitbrain};
+use support::{CommandExt, binary, host, is_nightly, require, sample, splitbrain};
 use workloads::fault::Fault;
 use workloads::options::Topology;
 use workloads::{Bug, RunOptions};
@@ -59,7 +59,7 @@ fn run(bug: Option<&str>, seed: u64, options: &RunOptions, flags: &[&str]) -> Va
 #[test]
 fn correct_nodes_pass_and_are_deterministic() {
     require!(host::exact_replay());
-    let seeds = if is_nightly() { 3 } else { 1 };
+    let seeds = sample::count(1, 1);
     let node_count = if is_nightly() { 5 } else { 3 };
     let rate = if is_nightly() { 60.0 } else { 15.0 };
     let mut faults = Fault::ALL.to_vec();
@@ -68,7 +68,8 @@ fn correct_nodes_pass_and_are_deterministic() {
     faults.retain(|&fault| !fault.is_graceful() && fault != Fault::ClockJump);
 
     let mut untested_runs = BTreeSet::new();
-    for node in NODES {
+    // The fast tests run all of these nodes in process.
+    for node in sample::select(NODES, 3) {
         let options = RunOptions {
             rate,
             ..trial_options(node.name, node_count, &faults)

@@ -133,8 +133,8 @@ fn java_starter_handles_only_init() {
 fn rust_starter_handles_only_init() {
     require!(host::program("cargo"));
     let dir = write_starter("rust");
-    build(&dir, "cargo", &["build", "--release", "--offline"]);
-    check_node(&dir, "target/release/node");
+    build(&dir, "cargo", &["build", "--offline"]);
+    check_node(&dir, "target/debug/node");
 }
 
 fn build(dir: &TempDir, program: &str, args: &[&str]) {

@@ -2,7 +2,7 @@
 //! full points.
 
 use serde_json::Value;
-use support::is_nightly;
+use support::{is_nightly, sample};
 
 use super::case::{TestCase, passing_case};
 use super::run::{assert_all_parallel, check_case, grade};
@@ -125,16 +125,20 @@ fn first_failing_item(document: &Value) -> Option<&str> {
 
 #[test]
 fn only_correct_programs_earn_full_points() {
-    let cases = [
-        GradeCase::correct("lww-kv", "right_node_id_ties"),
+    // A correct program needs the whole suite.
+    let correct = [
         GradeCase::correct("vector-kv", "right_minimal"),
+        GradeCase::correct("lww-kv", "right_node_id_ties"),
         GradeCase::correct("counter", "right_gossip"),
         GradeCase::correct("anti-entropy", "right_minimal"),
+    ];
+    let buggy = [
         GradeCase::buggy("lww-kv", "wrong_tie_keeps_mine", "ties"),
         GradeCase::buggy("vector-kv", "wrong_lexicographic", "concurrent"),
         GradeCase::buggy("counter", "wrong_naive", "cluster"),
         GradeCase::buggy("anti-entropy", "wrong_unsorted_hash", "equal-digests"),
     ];
 
-    assert_all_parallel(&cases, check_grade);
+    assert_all_parallel(&sample::select(correct, 4), check_grade);
+    assert_all_parallel(&buggy, check_grade);
 }
