@@ -3,7 +3,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help setup build dist demo test test-all check docs site bench nightly
+.PHONY: help setup build debug dist demo test test-all check docs site bench nightly
 
 CARGO ?= cargo
 # Tools are pinned, so that a new release cannot break an old commit.
@@ -72,13 +72,15 @@ target/tools/mkdocs-$(MKDOCS_MATERIAL_VERSION)/bin/mkdocs:
 
 # Selecting a test makes Cargo enable the same features of dependencies as for `make test`, which can
 # then reuse this build. This test needs no further libraries.
-demo: ## Grade a correct and a broken counter, and show both tables
+debug: ## Build target/debug/splitbrain, which compiles faster and runs more slowly
 	@.ci/setup build
 	@$(CARGO) build --locked --workspace --bin splitbrain --test skip_list
+
+demo: debug ## Grade a correct and a broken counter, and show both tables
 	@.ci/demo target/debug/splitbrain
 
 bench: build ## Fail if the release binary is slower than before the latest change (BASE=commit)
 	@baseline=$$(.ci/bench/baseline $(BASE)) && .ci/bench/compare $(SPLITBRAIN) "$$baseline"
 
-nightly: ## Run what the gate leaves out: one job (JOB=help lists them), or all in several hours
+nightly: ## Run what the gate leaves out: one job (JOB=help lists them) or all, with SCALE=N
 	@.ci/nightly $(JOB)

@@ -22,6 +22,7 @@ jobs:
       matrix:
         job: ${{ fromJSON(needs.list.outputs.jobs) }}
     runs-on: ubuntu-24.04
+    timeout-minutes: 60
     # The jobs install Debian packages, and need root and namespaces.
     container:
       image: rust:1.95-bookworm
@@ -31,5 +32,7 @@ jobs:
         with:
           # The benchmark builds an earlier commit.
           fetch-depth: 0
+      - uses: taiki-e/install-action@nextest
+      - uses: mamba-org/setup-micromamba@v2
       - run: git config --global --add safe.directory '*'
       - run: apt-get -q update && make nightly JOB=${{ matrix.job }}

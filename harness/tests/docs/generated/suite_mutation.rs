@@ -1,5 +1,5 @@
 //! Generates the mutation testing page for the built-in suites from the results of
-//! `make nightly JOB=suite-mutation`.
+//! `.ci/suite-mutation`.
 
 use serde::Deserialize;
 use workloads::suite::{BUILT_IN, built_in};
@@ -39,7 +39,7 @@ pub(crate) fn render_page() -> String {
     let intro = paragraph(
         "This page shows how well the built-in suites distinguish correct programs from broken \
          ones. [`check-suite`](suites.md#mutation-testing) derives the variants below from each \
-         suite's correct program. `make nightly JOB=suite-mutation` grades the variants with seed \
+         suite's correct program. `.ci/suite-mutation` grades the variants with seed \
          1 and updates this page. To run only specific suites, pass a list such as \
          `SUITES=\"counter raft\"`. In the tables, \"n/a\" means that the variant cannot differ \
          from the correct program, and an empty cell means that the variant was not graded.",
@@ -151,6 +151,6 @@ fn every_suite_has_only_expected_mutation_results() {
 
     assert!(
         problems.is_empty(),
-        "run `make nightly JOB=suite-mutation`: {problems:#?}"
+        "run `.ci/suite-mutation`: {problems:#?}"
     );
 }
