@@ -141,7 +141,12 @@ fn model_guide_holds_true() {
     let output = env.assert_exits("splitbrain check runs/latest", 3).stdout;
     assert!(output.contains("was not started"), "{output}");
 
-    env.write("model.py", "#!/usr/bin/env python3\n1 / 0");
+    let crashes_after_init = r#"#!/usr/bin/env python3
+input()
+print('{"state": 0}', flush=True)
+input()
+1 / 0"#;
+    env.write("model.py", crashes_after_init);
     let run = env.run_json("test -w ./auction.toml --bin ./node.py --seed 1");
     assert_eq!(run["verdict"], "unknown", "{run}");
 }

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use support::test_env::TestEnv;
 use support::{Output, binary, require, sample};
 
-const FAULT_COUNT: usize = 3;
+const FAULT_COUNT: usize = 6;
 /// Neighboring operations mostly leave the same state behind, so only one in this many is killed.
 const KILL_STRIDE: usize = 5;
 /// The exit codes for UNKNOWN, for errors and for SIGKILL.

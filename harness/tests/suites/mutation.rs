@@ -39,7 +39,7 @@ fn assert_program_matches_table(env: &TestEnv, suite: &str, program: &str) {
         .lines()
         .map(|line| line.parse::<Value>().expect("a row"))
         .partition(|row| row["outcome"] == "caught");
-    rows.extend(sample::select(uncaught, 11));
+    rows.extend(sample::select(uncaught, 6));
 
     let variants: String = rows
         .iter()

@@ -233,7 +233,7 @@ fn random_output_of_prepare() {
 fn redis() {
     let env = require!(set_up());
 
-    assert_replays(&env, "redis-appendfsync", 0);
+    assert_replays(&env, "redis-sentinel", 0);
 }
 
 #[test]

@@ -1,6 +1,4 @@
 //! Compares the operations and messages that explanations cite with the ground truth.
-//!
-//! `EXPLANATION_RUNS` sets the number of runs in each test.
 
 use std::collections::{BTreeMap, BTreeSet};
 

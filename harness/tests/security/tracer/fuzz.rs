@@ -42,7 +42,7 @@ fn cluster_with_power_loss() {
     fuzz(&format!("{POWER_LOSS} app/scenario.toml"), 4000);
 }
 
-/// Runs the fuzzer once, or at night until it has made a quarter of two million calls.
+/// Runs the fuzzer once, or at night until it has made 50,000 calls times the scale.
 #[expect(clippy::print_stdout, reason = "the nightly job shows the count")]
 fn fuzz(args: &str, first_seed: u64) {
     let env = require!(TestEnv::with_tools(&["cc", "setpriv", "prlimit"]));
