@@ -119,7 +119,7 @@ fn upgrade_happens_even_after_a_short_test() {
     );
 
     env.assert_prints(
-        "splitbrain test app.toml --nemesis upgrade",
+        "splitbrain test app.toml --nemesis upgrade --seed 1",
         1,
         "server exited",
     );

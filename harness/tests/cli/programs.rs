@@ -54,7 +54,7 @@ fn script_needs_no_shebang_or_permission() {
 
     for bin in ["./a.py", "b.py"] {
         let run = env.run_json(&format!(
-            "test -w echo --time-limit 1 --node-count 1 --bin {bin}"
+            "test -w echo --time-limit 1 --node-count 1 --seed 1 --bin {bin}"
         ));
         assert_eq!(run["verdict"], "valid", "{bin}");
     }

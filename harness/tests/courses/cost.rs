@@ -71,7 +71,8 @@ fn node_starts_while_the_harness_holds_more_descriptors_than_it_may() {
          os.execvp(sys.argv[1], sys.argv[1:])",
     );
     env.assert_succeeds(
-        "python3 crowded.py splitbrain test -w echo --time-limit 2 --bin storm-class/floods.py",
+        "python3 crowded.py splitbrain test -w echo --time-limit 2 --seed 1 \
+         --bin storm-class/floods.py",
     );
 }
 

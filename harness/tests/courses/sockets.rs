@@ -101,7 +101,7 @@ fn udp_in_real_time_is_not_the_fault_of_the_program() {
         check = [{ name = 'saved', node = 'n0', file = 'result', equals = 'saved' }]",
     );
 
-    let run = env.run_json("test real/scenario.toml --time real");
+    let run = env.run_json("test real/scenario.toml --time real --seed 1");
 
     assert_eq!(run["verdict"], "unknown", "{}", run["summary"]);
     assert!(text(&run["summary"]).contains("needs virtual time"));
@@ -157,7 +157,7 @@ fn program_behind_a_wrapper_has_time_to_save_its_results() {
 
     env.assert_succeeds("splitbrain test wrapper/scenario.toml --seed 1 --verify");
     env.assert_prints(
-        "splitbrain test wrapper/scenario.toml --time real",
+        "splitbrain test wrapper/scenario.toml --time real --seed 1",
         2,
         "`sigterm_after_s` requires",
     );

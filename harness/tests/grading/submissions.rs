@@ -247,7 +247,7 @@ while True:
 
     for clock in ["virtual", "real"] {
         let flags = format!("--node-count 1 --time {clock} --disk-limit 1");
-        let run = env.run_json(&format!("test -w echo {flags} --bin hoard.py"));
+        let run = env.run_json(&format!("test -w echo {flags} --seed 1 --bin hoard.py"));
 
         let limit = run["limit"].as_str().unwrap_or_default();
         assert!(limit.contains("--disk-limit"), "{}", run["summary"]);

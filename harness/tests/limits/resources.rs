@@ -22,7 +22,8 @@ fn low_fd_limit_does_not_fail_program() {
     }
 
     for time in ["virtual", "real"] {
-        let args = format!("test -w echo --node-count 12 --time-limit 1 --time {time} {node}");
+        let args =
+            format!("test -w echo --node-count 12 --time-limit 1 --seed 1 --time {time} {node}");
         let run = run_with_setup(&env, "ulimit -n 48", &args);
         assert_eq!(run["verdict"], "unknown", "{time}: {}", run["summary"]);
         assert!(run["limit"].is_string(), "{run}");

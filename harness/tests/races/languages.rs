@@ -8,7 +8,7 @@ use super::{assert_verdict, set_up, set_up_native};
 /// Asserts that only exploration fails `COMMAND racy`, and that `COMMAND correct` passes.
 #[track_caller]
 fn assert_exposes(env: &TestEnv, command: &str) {
-    env.assert_succeeds(&format!("splitbrain test -- {command} racy"));
+    env.assert_succeeds(&format!("splitbrain test --seed 1 -- {command} racy"));
     // Without long stalls, no thread sleeps through the work of the others.
     let explore = "--explore 2 --time-limit 0.001 --";
     assert_verdict(env, &format!("{explore} {command} racy"), "invalid");

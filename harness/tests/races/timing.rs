@@ -95,7 +95,7 @@ fn command_runs_verbatim_in_a_copy() {
     let word = r#"{node} {{a}} ${b} "\"#;
 
     env.assert_exits(
-        &format!("splitbrain test --out runs/1 -- sh -c '{script}' '{word}'"),
+        &format!("splitbrain test --out runs/1 --seed 1 -- sh -c '{script}' '{word}'"),
         1,
     );
 

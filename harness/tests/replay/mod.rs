@@ -292,7 +292,7 @@ fn shrink_and_replay_reject_invalid_input() {
 #[test]
 fn printed_commands_keep_the_clock_and_the_verification() {
     let env = require!(TestEnv::new());
-    let test = "test -w echo --node-count 1 --time-limit 1";
+    let test = "test -w echo --node-count 1 --time-limit 1 --seed 1";
     let grade = "grade unique-ids --item alone";
 
     for (command, flag) in [

@@ -141,7 +141,7 @@ fn server_exposes_only_reports() {
     let env = require!(TestEnv::with_any_clock());
     for out in ["", "--out elsewhere"] {
         env.run_json(&format!(
-            "test -w echo --time-limit 1 {out} --bin splitbrain -- node echo"
+            "test -w echo --time-limit 1 --seed 1 {out} --bin splitbrain -- node echo"
         ));
     }
 
@@ -175,7 +175,7 @@ fn server_exposes_only_reports() {
 #[test]
 fn server_refuses_requests_without_its_token() {
     let env = require!(TestEnv::with_any_clock());
-    env.run_json("test -w echo --time-limit 1 --bin splitbrain -- node echo");
+    env.run_json("test -w echo --time-limit 1 --seed 1 --bin splitbrain -- node echo");
     let server = Server::start(&env, "runs");
     let other = Server::start(&env, "runs");
 

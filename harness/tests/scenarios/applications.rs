@@ -101,7 +101,7 @@ fn final_task_is_repeated_until_recovery_is_over() {
 
     assert_eq!(run(&env, &text, "")["verdict"], "valid");
     env.assert_prints(
-        "splitbrain test s.toml --recovery 3",
+        "splitbrain test s.toml --recovery 3 --seed 1",
         1,
         "FAIL: ls: ... the last of 3 attempts",
     );

@@ -158,7 +158,7 @@ fn go_run_layout_fails_replays_and_shrinks() {
 fn edited_scenario_is_replayed_only_with_trust() {
     let env = require!(TestEnv::new());
     env.run_json(&format!(
-        "test quorum-kv-http --time-limit 0.2 --out run {REFERENCE}"
+        "test quorum-kv-http --time-limit 0.2 --seed 1 --out run {REFERENCE}"
     ));
     env.assert_succeeds("echo '# edited' >> run/scenario.toml");
 

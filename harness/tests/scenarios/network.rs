@@ -37,7 +37,9 @@ fn five_runtimes_communicate_deterministically() {
     let env = require!(TestEnv::with_tools(&["go", "node", "javac"]));
     let dir = "$FIXTURES/clusters/languages";
 
-    let verdict = env.run_json(&format!("test {dir}/scenario.toml --dir {dir} --verify"));
+    let verdict = env.run_json(&format!(
+        "test {dir}/scenario.toml --dir {dir} --seed 1 --verify"
+    ));
 
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
     assert_eq!(verdict["replayable"], true, "{verdict:#}");

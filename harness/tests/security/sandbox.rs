@@ -144,7 +144,7 @@ fn unusual_protocols_are_not_flagged_as_side_channels() {
 fn replay_prompts_before_running_untrusted_program() {
     let env = require!(TestEnv::with_tools(&["script"]));
     env.run_shell(
-        "XDG_STATE_HOME=$PWD/other splitbrain test -w echo --time-limit 1 --out theirs \
+        "XDG_STATE_HOME=$PWD/other splitbrain test -w echo --time-limit 1 --seed 1 --out theirs \
          --bin splitbrain -- node echo",
     );
 

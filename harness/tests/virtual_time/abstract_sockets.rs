@@ -88,7 +88,7 @@ fn nodes_without_a_network_can_bind_the_same_name() {
     let env = env.with_container();
     env.write("node.py", include_str!("../fixtures/nodes/echo_after.py"));
     let code = r"from socket import *; own = create_server('\0node-$$', family=AF_UNIX)";
-    let test = "without namespaces splitbrain test -w echo --node-count 2 --time-limit 1";
+    let test = "without namespaces splitbrain test -w echo --node-count 2 --time-limit 1 --seed 1";
 
     let output = env.assert_exits(
         &format!("{test} --format json --bin node.py -- \"{code}\""),

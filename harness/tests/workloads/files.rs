@@ -67,7 +67,7 @@ fn run_and_history_file_report_same_txn_anomaly() {
     let env = require!(TestEnv::new());
 
     let run = env.run_json(&format!(
-        "test -w {CATALOG_DIR}/files/txn-list-append.toml --time-limit 1 --out run \
+        "test -w {CATALOG_DIR}/files/txn-list-append.toml --time-limit 1 --seed 1 --out run \
          --bin splitbrain -- node txn-list-append --bug own-copies"
     ));
     assert_eq!(failed_checks(&run), ["list-append"]);
