@@ -12,8 +12,6 @@ SPLITBRAIN := target/release/splitbrain
 # Target architecture for `make dist`: the host's, or aarch64.
 ARCH := $(shell uname -m)
 STATIC := -C target-feature=+crt-static
-# The nightly job sets this to nothing, which makes `make docs` compare instead of update.
-UPDATE := UPDATE_DOCS=1
 
 help: ## List these targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-9s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -56,8 +54,8 @@ check: site ## Check formatting, lints, links and project conventions
 	@echo "check: all checks passed"
 
 docs: ## Regenerate the reference pages, and the command output shown in the documentation
-	@$(UPDATE) .ci/test --test fast -- --include-ignored docs::generated::
-	@$(UPDATE) .ci/test --test slow -- --include-ignored _true thirty_submissions
+	@UPDATE_DOCS=1 .ci/test --test fast -- --include-ignored docs::generated::
+	@UPDATE_DOCS=1 .ci/test --test slow -- --include-ignored _true thirty_submissions
 
 site: target/tools/mkdocs-$(MKDOCS_MATERIAL_VERSION)/bin/mkdocs ## Build the documentation site in target/site, and check its links
 	@NO_MKDOCS_2_WARNING=1 $< build

@@ -90,7 +90,7 @@ fn is_detected(bug: &Bug, cells: &[Value]) -> bool {
     cells
         .iter()
         .filter(|cell| cell["workload"] == bug.node)
-        .filter(|cell| cell["program"] == bug.name || cell["program"] == full_name)
+        .filter(|cell| cell["program"] == full_name)
         .any(|cell| cell["verdict"] == "invalid")
 }
 
@@ -99,22 +99,24 @@ fn is_detected(bug: &Bug, cells: &[Value]) -> bool {
 #[ignore = "slow"]
 fn zoo_campaign_finds_every_bug() {
     let env = require!(TestEnv::new());
-    let mut undetected: Vec<_> = nodes::NODES
+    let bugs = nodes::NODES
         .iter()
         .filter(|node| node.name != "raft")
-        .flat_map(|node| workload_bugs(node.name))
-        .collect();
+        .flat_map(|node| workload_bugs(node.name));
+    let mut undetected = sample::at_most(30, bugs);
     let full_campaign = env.stdout("cat $ROOT/nodes/zoo.toml");
-    let mut file = full_campaign.replace("seeds = 8", "seeds = 1");
+    let one_seed = full_campaign.replace("seeds = 8", "seeds = 1");
 
-    for name in ["first", "others"] {
-        env.write("zoo.toml", &file);
+    for (name, campaign) in [("first", one_seed), ("others", full_campaign)] {
+        env.write("zoo.toml", &campaign_for_bugs(&campaign, &undetected));
         let report = env.run_json(&format!("campaign zoo.toml --out {name}"));
         assert_eq!(report["void"], false, "{}", report["summary"]);
 
         let cells = report["cells"].as_array().expect("cells");
         undetected.retain(|bug| !is_detected(bug, cells));
-        file = campaign_for_bugs(&full_campaign, &undetected);
+        if undetected.is_empty() {
+            break;
+        }
     }
 
     assert!(undetected.is_empty(), "{undetected:?}");

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use support::test_env::{NODES_DIR, TestEnv};
-use support::{is_nightly, require};
+use support::{require, sample};
 use workloads::suite::{ItemKind, Suite, built_in};
 
 use crate::scenarios::fixture::suite_scenarios;
@@ -99,16 +99,14 @@ fn every_item_has_a_requirement_and_every_requirement_a_bug() {
     }
 }
 
-/// Covers `quorum-kv`, or all four suites if `SPLITBRAIN_NIGHTLY` is set.
 #[test]
 #[ignore = "slow"]
 fn each_item_passes_the_correct_program_and_catches_its_bugs() {
     let env = require!(TestEnv::new());
-    let count = if is_nightly() { SUITES.len() } else { 1 };
     let bugs = load_bugs();
 
     let mut escaped = Vec::new();
-    for suite in SUITES.into_iter().take(count).map(load_suite) {
+    for suite in sample::at_most(1, SUITES.map(load_suite)) {
         for item in &suite.items {
             let actual = run_item(&env, &suite, &item.id, &[]);
             assert_eq!(actual, "valid", "{}/{}", suite.name, item.id);

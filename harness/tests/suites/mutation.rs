@@ -21,17 +21,12 @@ fn run_check_suite(env: &TestEnv, args: &str, exit_code: i32) -> Value {
 }
 
 /// Runs `check-suite` on a built-in suite and compares the outcomes with those recorded in
-/// `tests/fixtures/measurements/suite_mutation`.
-fn assert_matches_table(suite: &str) {
-    let env = require!(TestEnv::new());
-    assert_program_matches_table(&env, suite, "");
-}
-
-/// Like [`assert_matches_table`], with extra arguments that select the correct program.
+/// `tests/fixtures/measurements/suite_mutation`. The arguments in `program` select the correct
+/// program, unless the suite has a default.
 ///
 /// A caught variant stops at its first failed item. The others need the whole suite, so the gate
 /// runs only a sample of them.
-fn assert_program_matches_table(env: &TestEnv, suite: &str, program: &str) {
+fn assert_matches_table(env: &TestEnv, suite: &str, program: &str) {
     let table = env.stdout(&format!(
         "cat $FIXTURES/measurements/suite_mutation/{suite}.jsonl"
     ));
@@ -55,32 +50,24 @@ fn assert_program_matches_table(env: &TestEnv, suite: &str, program: &str) {
 
 #[test]
 fn counter_matches_the_mutation_table() {
-    assert_matches_table("counter");
+    let env = require!(TestEnv::new());
+    assert_matches_table(&env, "counter", "");
 }
 
 #[test]
 #[ignore = "slow"]
-fn lww_kv_matches_the_mutation_table() {
-    assert_matches_table("lww-kv");
-}
-
-#[test]
-#[ignore = "slow"]
-fn vector_kv_matches_the_mutation_table() {
-    assert_matches_table("vector-kv");
-}
-
-#[test]
-#[ignore = "slow"]
-fn anti_entropy_matches_the_mutation_table() {
-    assert_matches_table("anti-entropy");
-}
-
-#[test]
-#[ignore = "slow"]
-fn quorum_kv_matches_the_mutation_table() {
+fn other_task_suites_match_the_mutation_table() {
     let env = require!(TestEnv::with_tools(&["go"]));
-    assert_program_matches_table(&env, "quorum-kv", "--dir $ROOT/nodes/programs/quorum-go");
+    let suites = [
+        ("lww-kv", ""),
+        ("vector-kv", ""),
+        ("anti-entropy", ""),
+        ("quorum-kv", "--dir $ROOT/nodes/programs/quorum-go"),
+    ];
+
+    for (suite, program) in sample::at_most(1, suites) {
+        assert_matches_table(&env, suite, program);
+    }
 }
 
 /// Writes `suite.toml` with one short run of `workload`, followed by the TOML in `extra`. The suite

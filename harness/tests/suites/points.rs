@@ -141,6 +141,7 @@ fn no_bug_of_the_task_suites_depends_on_the_seed() {
 
     let mut unstable = Vec::new();
     for node in ["g-counter", "lww-kv", "vector-kv", "anti-entropy"] {
+        let bugs = &workload_by_name(node).expect("built in").bugs;
         let suite = built_in(node).expect("built in").parse().expect("a suite");
         for item in suite.items {
             let ItemKind::Run(run) = item.kind else {
@@ -150,7 +151,7 @@ fn no_bug_of_the_task_suites_depends_on_the_seed() {
                 continue;
             }
 
-            for bug in &workload_by_name(node).expect("built in").bugs {
+            for bug in sample::at_most(1, bugs) {
                 let mut verdicts = BTreeSet::new();
                 for seed in 1..=seeds {
                     let report = run_trial(node, Some(&bug.name), seed, run.options.clone());

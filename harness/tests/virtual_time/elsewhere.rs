@@ -1,10 +1,10 @@
 //! Records a run, and replays it as another user in a copy of the checkout. The gate tries each
-//! program on one other machine. With `SPLITBRAIN_NIGHTLY`, there are more than 200 replays.
+//! program on one other machine. At the nightly scale 5, there are more than 200 replays.
 
 use std::path::Path;
 
 use support::test_env::TestEnv;
-use support::{Skip, binary, is_nightly, require};
+use support::{Skip, binary, is_nightly, require, sample};
 
 use super::programs::PROGRAMS;
 use super::run::FAULT_RUN_FLAGS;
@@ -103,20 +103,23 @@ fn set_up() -> Result<TestEnv, Skip> {
     Ok(env)
 }
 
-/// Returns all `choices` in the nightly job, and otherwise the one that `sample` selects.
-fn select<T>(choices: &[T], sample: usize) -> &[T] {
-    if is_nightly() {
-        return choices;
-    }
-    std::slice::from_ref(&choices[sample % choices.len()])
+/// Returns as many of the `choices` as the nightly scale, or one in the gate. Successive values of
+/// `turn` start with successive choices.
+fn select<T>(choices: &[T], turn: usize) -> impl Iterator<Item = &T> {
+    let start = (turn + sample::seed() as usize) % choices.len();
+    let (earlier, later) = choices.split_at(start);
+    later
+        .iter()
+        .chain(earlier)
+        .take(sample::count(1, 1) as usize)
 }
 
-/// Records `splitbrain test ARGS` in `ci`, and replays it on the machines. `sample` selects one of
+/// Records `splitbrain test ARGS` in `ci`, and replays it on the machines. `turn` selects one of
 /// them, and whether threads are explored.
-fn assert_replays(env: &TestEnv, args: &str, sample: usize) {
+fn assert_replays(env: &TestEnv, args: &str, turn: usize) {
     let tmpfs = tempfile::tempdir_in("/dev/shm").expect("a directory");
 
-    for explore in select(&["", "--explore=4"], sample) {
+    for explore in select(&["", "--explore=4"], turn) {
         let output = env.run_shell(&format!(
             "cd ci; PATH=$OLDPWD/tools:/usr/bin:/bin \
              splitbrain test --format json --seed 1 {explore} --out runs/1 {args}"
@@ -133,7 +136,7 @@ fn assert_replays(env: &TestEnv, args: &str, sample: usize) {
         assert!(verdict["stats"]["ops"]["ok"].as_u64() > Some(0), "{output}");
         env.assert_succeeds("test $(du -sk ci/runs | cut -f1) -lt 9765");
 
-        for machine in select(&MACHINES, sample) {
+        for machine in select(&MACHINES, turn) {
             // The shell comment identifies the run in the message of a failure.
             let replay = format!("{} # {explore} {args}", machine.replay_script(tmpfs.path()));
             env.assert_prints(&replay, 0, "The replay is identical:");
@@ -199,11 +202,11 @@ fn observations_of_the_host() {
         include_str!("../fixtures/languages/python/world.py"),
     );
 
-    for sample in 0..2 {
+    for turn in 0..2 {
         assert_replays(
             &env,
             "-w echo --node-count 1 --time-limit 0.5 --bin python3 -- world.py",
-            sample,
+            turn,
         );
     }
 }
@@ -245,9 +248,9 @@ fn other_servers() {
         "zookeeper-stale-reads",
     ];
 
-    for (sample, scenario) in scenarios.into_iter().enumerate() {
+    for (turn, scenario) in scenarios.into_iter().enumerate() {
         let env = require!(set_up());
-        assert_replays(&env, scenario, sample);
+        assert_replays(&env, scenario, turn);
     }
 }
 

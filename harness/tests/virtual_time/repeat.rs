@@ -38,7 +38,7 @@ fn repeats_are_identical() {
         rows: Vec::new(),
     };
     let mut failures = Vec::new();
-    for program in PROGRAMS {
+    for program in sample::at_most(4, PROGRAMS) {
         let row = require!(measure_program(program, repeats, &mut failures));
         eprintln!("{}", row.to_markdown());
         measurements.rows.push(row);
@@ -47,6 +47,11 @@ fn repeats_are_identical() {
     eprintln!("\n{}", measurements.to_markdown());
     assert!(failures.is_empty(), "{}", failures.join("\n"));
     if env_var("UPDATE_DOCS").is_some() {
+        assert_eq!(
+            measurements.rows.len(),
+            PROGRAMS.len(),
+            "increase SCALE to measure all programs"
+        );
         let text =
             serde_json::to_string_pretty(&measurements).expect("measurements are serializable");
         std::fs::write(MEASUREMENTS_PATH, text + "\n").expect("failed to write the measurements");

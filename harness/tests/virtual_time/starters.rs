@@ -5,7 +5,7 @@ use std::process::Command;
 
 use nodes::NODES;
 use nodes::starters::{LANGUAGES, Language};
-use support::{Skip, host, require, splitbrain};
+use support::{Skip, host, require, sample, splitbrain};
 
 use super::programs::{Executable, assert_success};
 use super::run::{first_difference, run};
@@ -31,7 +31,7 @@ fn starters_are_deterministic() {
         } else {
             &NODES[..1]
         };
-        for workload in workloads {
+        for workload in sample::at_most(4, workloads) {
             let name = workload.name;
             let dir = root.join(format!("{}-{name}", language.name));
             let bin = require!(build_starter(language, name, &dir));

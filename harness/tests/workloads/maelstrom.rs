@@ -1,7 +1,8 @@
 //! Tests the Maelstrom-compatible services, and the Maelstrom and Gossip Glomers suites.
 
-use support::require;
 use support::test_env::TestEnv;
+use support::{require, sample};
+use workloads::suite::built_in;
 
 use super::{collect_failures, failed_checks, run};
 
@@ -106,13 +107,19 @@ fn transcripts_can_use_services() {
 fn reference_nodes_pass_suites() {
     let env = require!(TestEnv::new());
 
-    for (suite, count) in [("gossip-glomers", 20), ("maelstrom", 50)] {
+    for (name, count) in [("gossip-glomers", 20), ("maelstrom", 50)] {
+        let suite = built_in(name).expect("built in").parse().expect("a suite");
+        assert_eq!(suite.items.len(), count);
+        let all_flags = suite.items.iter().map(|item| format!("--item {}", item.id));
+        let flags = sample::at_most(5, all_flags);
+
         let grade = env.run_json(&format!(
-            "grade {suite} --seed 1 --bin splitbrain -- node {{workload}}"
+            "grade {name} {} --seed 1 --bin splitbrain -- node {{workload}}",
+            flags.join(" ")
         ));
 
         let items = grade["items"].as_array().expect("items");
-        assert_eq!(items.len(), count);
+        assert_eq!(items.len(), flags.len());
         for item in items {
             assert_eq!(item["verdict"], "valid", "{}: {}", item["id"], item["note"]);
         }

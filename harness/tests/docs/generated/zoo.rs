@@ -88,10 +88,21 @@ fn format_list(names: &[impl ToString]) -> String {
     names.join(", ")
 }
 
+/// Returns the number of seeds that detect `bug`. They run in parallel.
+fn count_detections(bug: &Bug) -> usize {
+    std::thread::scope(|scope| {
+        let runs: Vec<_> = (0..SEEDS_PER_BUG)
+            .map(|seed| scope.spawn(move || detects_bug(bug, seed, bug_options(bug))))
+            .collect();
+        runs.into_iter()
+            .map(|run| run.join().expect("the run panicked"))
+            .filter(|is_detected| *is_detected)
+            .count()
+    })
+}
+
 fn bug_row(bug: &Bug) -> Vec<String> {
-    let caught = (0..SEEDS_PER_BUG)
-        .filter(|seed| detects_bug(bug, *seed, bug_options(bug)))
-        .count();
+    let caught = count_detections(bug);
     let faults = if bug.nemesis.is_empty() {
         "none".to_owned()
     } else {

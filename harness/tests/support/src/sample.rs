@@ -27,9 +27,20 @@ pub fn seed() -> u64 {
 /// Returns one in `stride` of the `cases`. A nightly job gets more of them, and successive nights
 /// cover them all. The sample is empty only if there are no cases.
 pub fn select<T>(cases: impl IntoIterator<Item = T>, stride: usize) -> Vec<T> {
-    let cases = Vec::from_iter(cases);
     let factor = count(1, NIGHTLY_SAMPLE_FACTOR) as usize;
-    let stride = stride.div_ceil(factor).min(cases.len()).max(1);
+    every_nth(Vec::from_iter(cases), stride.div_ceil(factor))
+}
+
+/// Like [`select`], for a test that only runs at night. Returns at most `limit` times the scale of
+/// the `cases`.
+pub fn at_most<T>(limit: u64, cases: impl IntoIterator<Item = T>) -> Vec<T> {
+    let cases = Vec::from_iter(cases);
+    let stride = cases.len().div_ceil(count(limit, limit) as usize);
+    every_nth(cases, stride)
+}
+
+fn every_nth<T>(cases: Vec<T>, stride: usize) -> Vec<T> {
+    let stride = stride.min(cases.len()).max(1);
     let offset = seed() as usize % stride;
     cases.into_iter().skip(offset).step_by(stride).collect()
 }

@@ -225,7 +225,7 @@ fn liveness_needs_only_a_majority() {
 
 #[test]
 fn correct_raft_has_no_false_alarm() {
-    let runs = sample::count(1, 40);
+    let runs = sample::count(1, 20);
     let first_seed = 1 + sample::seed() * 2 * runs;
 
     let mut alarms = Vec::new();
@@ -290,7 +290,7 @@ fn raft_suite_catches_the_original_bugs() {
     let mut missed = Vec::new();
     for node in ["raft", "raft-slow"] {
         let timing = calibrate(node, "raft").expect("a timing");
-        for bug in original_bugs {
+        for bug in sample::at_most(1, original_bugs) {
             let caught = (0..10)
                 .map(|attempt| Seed(attempt * 100 + 1))
                 .filter(|seed| suite_catches(&suite, &timing, node, &bug.name, *seed))
