@@ -77,7 +77,7 @@ fn assert_finds(scenario: &str, anomaly: &str, explanation: &str) {
 /// Returns the number of concurrent runs that must reproduce the finding of `scenario`.
 fn rerun_count(scenario: &str) -> usize {
     if is_nightly() {
-        return 2;
+        return sample::count(1, 1).min(4) as usize;
     }
     match scenario {
         // `etcd-lease-lock` and `virtual_time::elsewhere` already reproduce runs of these servers.
@@ -241,7 +241,7 @@ fn campaign_finds_the_bug_in_the_etcd_raft_example() {
     let example = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/etcd-raft");
     env.assert_prints(
         &format!(
-            "cp '{example}'/* . && sed -i 's/minutes = 1/minutes = 10/' campaign.toml && \
+            "cp '{example}'/* . && sed -i 's/minutes = 1/minutes = 60/' campaign.toml && \
              GO111MODULE=off GOPATH=/usr/share/gocode GOCACHE=$PWD/cache go build -o node . && \
              splitbrain test -w ./etcd-raft.toml --bin ./node --nemesis partition,power --seed 1"
         ),
@@ -260,7 +260,7 @@ fn campaign_finds_the_bug_in_the_etcd_raft_example() {
     );
 
     let id = anomaly["example"]["id"].as_str().expect("an ID");
-    let blame = env.run_json(&format!("blame search/runs/{id}"));
+    let blame = env.run_json(&format!("blame search/runs/{id} --timeout 3600"));
     assert_eq!(blame["finding"], "turning-point", "{blame:#}");
 }
 

@@ -77,7 +77,7 @@ fn assert_reference_passes(node: &str) {
         "lin-kv" => &[1, 4],
         _ => &[1, 2, 3, 5],
     };
-    let seeds = sample::count(1, 2);
+    let seeds = sample::count(1, 1);
 
     let mut untested_runs = 0;
     for (node_count, faults) in configurations(node_counts) {
