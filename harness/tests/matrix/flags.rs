@@ -80,6 +80,8 @@ static VOLATILE: LazyLock<Regex> = LazyLock::new(|| {
     let alternatives = [
         r"splitbrain [a-z].*",
         r"Started: .*",
+        // Only a fast run suggests this command.
+        r"Blame: .*\n",
         r"[0-9]{8}T[0-9]{6}",
         r"((?:computing for|until) [0-9.]+)",
         r"[0-9.]+ m?s",
