@@ -31,8 +31,8 @@ pub fn select<T>(cases: impl IntoIterator<Item = T>, stride: usize) -> Vec<T> {
     every_nth(Vec::from_iter(cases), stride.div_ceil(factor))
 }
 
-/// Like [`select`], for a test that only runs at night. Returns at most `limit` times the scale of
-/// the `cases`.
+/// Like [`select`], for a test that runs only at night. Returns at most `limit` of the `cases`.
+/// The nightly scale multiplies the limit.
 pub fn at_most<T>(limit: u64, cases: impl IntoIterator<Item = T>) -> Vec<T> {
     let cases = Vec::from_iter(cases);
     let stride = cases.len().div_ceil(count(limit, limit) as usize);
