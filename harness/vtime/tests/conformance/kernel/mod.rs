@@ -146,8 +146,21 @@ fn read_state(directory: &Path) -> State {
     state
 }
 
+/// Returns whether the kernel reported an I/O error after the disk was repaired. See "Omitted
+/// states" in `docs/decisions/power-loss-follows-ext4.md`.
+fn has_deferred_error(answer: &Answer) -> bool {
+    let Some(repair) = answer.steps.iter().position(|step| step == "heal") else {
+        return false;
+    };
+    answer.results[repair..].contains(&i64::from(-libc::EIO))
+}
+
 /// Describes a result or a state of the kernel that the model does not produce.
 fn find_missing_behavior(program: &Program, answer: &Answer) -> Option<String> {
+    if has_deferred_error(answer) {
+        return None;
+    }
+
     let step_count = answer.steps.len();
     for (moment, state, finished) in [
         (Moment::After, &answer.after, step_count),
