@@ -34,7 +34,8 @@ fn assert_matches_table(env: &TestEnv, suite: &str, program: &str) {
         .lines()
         .map(|line| line.parse::<Value>().expect("a row"))
         .partition(|row| row["outcome"] == "caught");
-    rows.extend(sample::select(uncaught, 6));
+    // The nightly stride is 3. It shares no factor with the number of suites that take turns.
+    rows.extend(sample::select(uncaught, 7));
 
     let variants: String = rows
         .iter()

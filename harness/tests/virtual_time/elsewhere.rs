@@ -103,23 +103,12 @@ fn set_up() -> Result<TestEnv, Skip> {
     Ok(env)
 }
 
-/// Returns as many of the `choices` as the nightly scale, or one in the gate. Successive values of
-/// `turn` start with successive choices.
-fn select<T>(choices: &[T], turn: usize) -> impl Iterator<Item = &T> {
-    let start = (turn + sample::seed() as usize) % choices.len();
-    let (earlier, later) = choices.split_at(start);
-    later
-        .iter()
-        .chain(earlier)
-        .take(sample::count(1, 1) as usize)
-}
-
 /// Records `splitbrain test ARGS` in `ci`, and replays it on the machines. `turn` selects one of
 /// them, and whether threads are explored.
 fn assert_replays(env: &TestEnv, args: &str, turn: usize) {
     let tmpfs = tempfile::tempdir_in("/dev/shm").expect("a directory");
 
-    for explore in select(&["", "--explore=4"], turn) {
+    for explore in sample::rotate(&["", "--explore=4"], turn) {
         let output = env.run_shell(&format!(
             "cd ci; PATH=$OLDPWD/tools:/usr/bin:/bin \
              splitbrain test --format json --seed 1 {explore} --out runs/1 {args}"
@@ -136,7 +125,7 @@ fn assert_replays(env: &TestEnv, args: &str, turn: usize) {
         assert!(verdict["stats"]["ops"]["ok"].as_u64() > Some(0), "{output}");
         env.assert_succeeds("test $(du -sk ci/runs | cut -f1) -lt 9765");
 
-        for machine in select(&MACHINES, turn) {
+        for machine in sample::rotate(&MACHINES, turn) {
             // The shell comment identifies the run in the message of a failure.
             let replay = format!("{} # {explore} {args}", machine.replay_script(tmpfs.path()));
             env.assert_prints(&replay, 0, "The replay is identical:");

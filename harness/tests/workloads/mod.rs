@@ -38,7 +38,7 @@ fn run(env: &TestEnv, args: &str, seed: u64) -> Value {
 /// Runs a correct program. Returns a message for each run that is not valid or not deterministic.
 pub(crate) fn collect_failures(env: &TestEnv, args: &str) -> Vec<String> {
     let mut failures = Vec::new();
-    for seed in 0..sample::count(1, 1) {
+    for seed in sample::seeds(1, 1) {
         let document = run(env, args, seed);
         if document["verdict"] != "valid" || document["level"] == "virtual" {
             failures.push(format!(

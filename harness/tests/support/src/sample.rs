@@ -3,6 +3,8 @@
 //! The gate runs the same cases for every commit. `.ci/nightly` asks for more with a scale in
 //! `SPLITBRAIN_NIGHTLY`, and for others with a seed in `PROPTEST_RNG_SEED`.
 
+use std::ops::Range;
+
 /// At scale 1, a nightly sample is this many times as large as the gate's.
 const NIGHTLY_SAMPLE_FACTOR: u64 = 3;
 
@@ -24,6 +26,14 @@ pub fn seed() -> u64 {
     env_number("PROPTEST_RNG_SEED").unwrap_or(0)
 }
 
+/// Returns [`count`] seeds, for a property that holds for every seed. They start at 0 in the gate,
+/// and differ from night to night.
+pub fn seeds(in_gate: u64, at_night: u64) -> Range<u64> {
+    let count = count(in_gate, at_night);
+    let first = seed() * count;
+    first..first + count
+}
+
 /// Returns one in `stride` of the `cases`. A nightly job gets more of them, and successive nights
 /// cover them all. The sample is empty only if there are no cases.
 pub fn select<T>(cases: impl IntoIterator<Item = T>, stride: usize) -> Vec<T> {
@@ -37,6 +47,14 @@ pub fn at_most<T>(limit: u64, cases: impl IntoIterator<Item = T>) -> Vec<T> {
     let cases = Vec::from_iter(cases);
     let stride = cases.len().div_ceil(count(limit, limit) as usize);
     every_nth(cases, stride)
+}
+
+/// Returns as many of the `choices` as the nightly scale, or one in the gate. Successive values of
+/// `turn` start with successive choices.
+pub fn rotate<T>(choices: &[T], turn: usize) -> impl Iterator<Item = &T> {
+    let start = (turn + seed() as usize) % choices.len();
+    let (earlier, later) = choices.split_at(start);
+    later.iter().chain(earlier).take(count(1, 1) as usize)
 }
 
 fn every_nth<T>(cases: Vec<T>, stride: usize) -> Vec<T> {

@@ -81,7 +81,7 @@ fn assert_reference_passes(node: &str) {
 
     let mut untested_runs = 0;
     for (node_count, faults) in configurations(node_counts) {
-        for seed in 0..seeds {
+        for seed in sample::seeds(1, 1) {
             let mut options = trial_options(node, node_count, &faults);
             if faults.len() <= 1 && !is_nightly() {
                 options.time_limit = 2.0;

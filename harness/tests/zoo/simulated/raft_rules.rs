@@ -43,10 +43,10 @@ pub(super) fn check_workload(
 
 #[test]
 fn every_interleaving_of_correct_raft_passes() {
-    let seeds = sample::count(24, 600);
+    let seeds = sample::seeds(24, 600);
 
     let mut valid = 0;
-    for seed in 0..seeds {
+    for seed in seeds.clone() {
         let node_count = 2 + seed as usize % 4;
         let result = check_raft(node_count, &generate_events(seed, node_count, None));
 
@@ -57,7 +57,10 @@ fn every_interleaving_of_correct_raft_passes() {
         }
     }
 
-    assert!(valid > seeds / 2, "only {valid} runs committed an entry");
+    assert!(
+        valid > seeds.count() / 2,
+        "only {valid} runs committed an entry"
+    );
 }
 
 #[test]

@@ -207,7 +207,7 @@ fn liveness_needs_only_a_majority() {
         ..raft_options()
     };
 
-    for seed in 0..sample::count(2, 20) {
+    for seed in sample::seeds(2, 20) {
         let report = run_trial("raft", None, seed, options.clone());
         assert_eq!(unexpected_verdicts(&report), [""; 0], "seed {seed}");
     }

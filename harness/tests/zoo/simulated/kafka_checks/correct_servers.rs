@@ -204,7 +204,7 @@ fn all_permitted_behaviors_pass() {
         node_ids: &options.node_ids(),
     };
 
-    for seed in 0..sample::count(30, 1000) {
+    for seed in sample::seeds(30, 1000) {
         let mut random = Seed(seed).stream("habits");
         let mut server = RandomizedServer::generate(&mut random);
 
