@@ -6,9 +6,9 @@
 use std::fs;
 use std::path::Path;
 
+use engine::plan::Plan;
+use engine::{Engine, HostLimits, Input};
 use harness::diagnose::CrashInfo;
-use harness::engine::{Engine, HostLimits, Input};
-use harness::plan::Plan;
 use harness::run::recorded_run::RecordedRun;
 use results::outcome::CommandOutcome;
 use results::render::TestReport;

@@ -3,8 +3,6 @@
 //! Each module imports only from those listed before it.
 //!
 //! - `terminal`: escapes and prints everything that goes to stdout and stderr.
-//! - [`plan`]: the options, nodes and faults of a run, as data.
-//! - [`engine`]: a run as a deterministic state machine without I/O.
 //! - [`os`]: the operations on processes that differ between platforms.
 //! - `deadline`: announces the time limits of a worker to its parent.
 //! - [`program`]: the description of a program, and the checks before it starts.
@@ -29,11 +27,9 @@ mod dashboard;
 mod deadline;
 pub mod diagnose;
 pub mod driver;
-pub mod engine;
 pub mod explore;
 mod fingerprint;
 pub mod os;
-pub mod plan;
 pub mod prepare;
 pub mod program;
 pub mod run;

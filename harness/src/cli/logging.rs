@@ -10,7 +10,7 @@ use crate::terminal::{self, Stream};
 const LOG_ENV_VAR: &str = "SPLITBRAIN_LOG";
 
 /// The crates that write to the log.
-const LOGGING_CRATES: [&str; 2] = ["harness", "vtime"];
+const LOGGING_CRATES: [&str; 3] = ["engine", "harness", "vtime"];
 
 /// Enables the log if the variable is set and not empty. Prints a warning if its value is invalid.
 pub(super) fn init() {
@@ -22,7 +22,7 @@ pub(super) fn init() {
         terminal::eprintln(&format!(
             "splitbrain: warning: invalid {LOG_ENV_VAR} value {value:?}, so logging is off. \
              Expected a level such as `debug` or `trace`, or levels by module such as \
-             `harness::engine=debug,vtime=trace`."
+             `engine=debug,vtime=trace`."
         ));
         return;
     };
@@ -55,10 +55,10 @@ mod tests {
     #[test]
     fn filter_accepts_levels_and_known_targets() {
         let filter = parse_filter("debug,vtime::tracer=trace").expect("a valid filter");
-        assert!(filter.would_enable("harness::engine", &Level::DEBUG));
-        assert!(!filter.would_enable("harness::engine", &Level::TRACE));
+        assert!(filter.would_enable("engine", &Level::DEBUG));
+        assert!(!filter.would_enable("engine", &Level::TRACE));
         assert!(filter.would_enable("vtime::tracer", &Level::TRACE));
-        for text in ["verbose", "vtime=loud", "engine=debug"] {
+        for text in ["verbose", "vtime=loud", "router=debug"] {
             assert!(parse_filter(text).is_none(), "{text}");
         }
     }

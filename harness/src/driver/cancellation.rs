@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use engine::ComputeLimits;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 use workloads::RunOptions;
 
 use crate::deadline;
 use crate::diagnose::StopReason;
-use crate::engine::ComputeLimits;
 
 /// Wall-clock and CPU time limits for runs, from the command line.
 #[derive(Debug, Clone, Copy, Default)]

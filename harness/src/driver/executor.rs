@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use checker::formatting::truncate;
+use engine::{Engine, EngineOutcome, ExitInfo, Input, Output, TimeNs};
 use hardware::{ClockSkew, DiskFault, LostChange};
 use tracing::debug;
 use vtime::SocketCommand;
@@ -13,7 +14,6 @@ use super::spec::RunFiles;
 use crate::diagnose::{
     assertions, find_empty_test_run, parse_test_record, parse_tests, summarize_exit,
 };
-use crate::engine::{Engine, EngineOutcome, ExitInfo, Input, Output, TimeNs};
 use crate::supervisor::StderrLog;
 
 const MIN_POLL_INTERVAL_NS: TimeNs = 10_000_000;

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use engine::plan::Plan;
+use engine::{Engine, HostLimits, Setup};
 use results::untrusted::UntrustedDir;
 use workloads::Scenario;
 use workloads::event::ExitStatus;
@@ -12,8 +14,6 @@ use workloads::suite::transcript::Case;
 
 use crate::custom_model;
 use crate::diagnose::assertions::{self, AssertionFile};
-use crate::engine::{Engine, HostLimits, Setup};
-use crate::plan::Plan;
 use crate::program::Program;
 use crate::supervisor::{NodeLimits, StderrLog};
 

@@ -7,9 +7,9 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 use std::sync::OnceLock;
 
+use engine::plan::Plan;
 use results::document::EnvironmentDocument;
 
-use crate::plan::Plan;
 use crate::sandbox_policy::state_dir;
 
 /// The secret from which the tags of a user are computed.

@@ -1,12 +1,12 @@
 //! The builds that belong to a run. An exploring run prefers those with a race detector.
 
+use engine::plan::Plan;
 use workloads::Scenario;
 
 use super::cluster::{NOMINAL_DURATION_S, Preparation};
 use super::{ClockMode, RunError, nominal_duration_s};
 use crate::diagnose::StopReason;
 use crate::driver::cancellation::Cancellation;
-use crate::plan::Plan;
 use crate::prepare::with_race_detector;
 use crate::program::Program;
 

@@ -2,12 +2,12 @@
 
 use checker::Verdict;
 use checker::report::{Anomaly, AnomalyCategory, AnomalyKind, CheckResult};
+use engine::plan::Plan;
 use results::document::TimeMode;
 use workloads::fault::ProcessState;
 
 use super::clock::Reproducibility;
 use crate::driver::NodeReport;
-use crate::plan::Plan;
 
 /// The errors of OpenSSL, Go, Java, Node.js, rustls and GnuTLS for a certificate from the future,
 /// reduced to their letters.

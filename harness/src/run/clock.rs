@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use checker::formatting::format_truncated_list;
 use checker::report::{CheckCategory, CheckResult};
 use clap::ValueEnum;
+use engine::plan::Plan;
 use jiff::Timestamp;
 use results::document::{DeterminismLevel, TimeMode};
 use serde::{Deserialize, Serialize};
@@ -13,7 +14,6 @@ use workloads::Scenario;
 use workloads::options::StartDate;
 
 use super::RunError;
-use crate::plan::Plan;
 
 /// The warning for a cluster in real time.
 const WEAK_ISOLATION: &str = "isolation is weaker in real time, because the programs can use this \
@@ -82,7 +82,7 @@ pub(super) fn select_clock(
 
     let settings = Settings {
         seed: plan.environment_seed().stream("entropy").next_u64(),
-        schedule: plan.thread_schedule(),
+        schedule: thread_schedule(plan),
         switches: plan.switches.clone(),
         stall_budget_ns: Some(plan.stall_budget_ns()),
         stagger_nodes: true,
@@ -99,6 +99,17 @@ pub(super) fn select_clock(
         Ok(world) => Ok(SelectedClock::Virtual(Box::new(world))),
         Err(error) if clock == ClockMode::Virtual => Err(RunError::Clock(error)),
         Err(error) => select_real_time(error.to_string(), plan, scenario),
+    }
+}
+
+/// Returns the thread scheduling policy for virtual time.
+fn thread_schedule(plan: &Plan) -> vtime::SchedulingPolicy {
+    match plan.options.explore {
+        None => vtime::SchedulingPolicy::Fair,
+        Some(yield_one_in) => vtime::SchedulingPolicy::Explore {
+            seed: plan.variation_seed().stream("schedule").next_u64(),
+            yield_one_in,
+        },
     }
 }
 

@@ -2,12 +2,13 @@
 
 use checker::Verdict;
 use checker::report::{AnomalyKind, CheckResult};
+use engine::EngineOutcome;
+use engine::plan::Plan;
 use results::document::{
     DeterminismLevel, Evidence, NodeExit, NodeReport, NodeStacks, Stats, SwitchEvidence,
     ThreadSwitch, TimeMode,
 };
-use results::run_dir::EvidenceQuery;
-use results::run_dir::RecordingSummary;
+use results::run_dir::{EvidenceQuery, RecordingSummary};
 use results::{RunDir, VerdictDocument};
 use workloads::Scenario;
 use workloads::event::ExitStatus;
@@ -17,8 +18,6 @@ use super::command::{ExecutionMode, replay_command, test_command};
 use super::{caveats, setup};
 use crate::diagnose::StopReason;
 use crate::driver;
-use crate::engine::EngineOutcome;
-use crate::plan::Plan;
 use crate::program::Program;
 
 /// The results of a finished run, from which its verdict document is built.

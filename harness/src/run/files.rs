@@ -1,5 +1,6 @@
 //! Writes the files that a replay needs: the plan and the environment.
 
+use engine::plan::Plan;
 use results::document::EnvironmentDocument;
 use results::run_dir::{NODES_DIR, RunDirError, SCENARIO_FILE, WORKLOAD_FILE};
 use results::{RunDir, VerdictDocument};
@@ -9,7 +10,6 @@ use super::clock::SelectedClock;
 use super::host::Host;
 use super::{RunLocation, auth_tag, document, environment, plan_file};
 use crate::driver::RunSpec;
-use crate::plan::Plan;
 use crate::program::Program;
 
 /// The environment of a run in progress, with the tag of its stored plan.

@@ -4,6 +4,8 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 
+use engine::EngineOutcome;
+use engine::plan::Plan;
 use sandbox::lookup;
 use vtime::World;
 use workloads::Event;
@@ -14,8 +16,6 @@ use super::clock::{Reproducibility, SelectedClock};
 use crate::diagnose::StopReason;
 use crate::driver::real_time::Proxy;
 use crate::driver::{NodeReport, RunSpec, StopHandle, WorkDirs, real_time, virtual_time};
-use crate::engine::EngineOutcome;
-use crate::plan::Plan;
 use crate::supervisor::kill_strays;
 
 /// The machine that the programs of a run see.

@@ -47,22 +47,20 @@ use std::pin::Pin;
 use std::time::Instant;
 
 use checker::Verdict;
+use engine::plan::{Plan, PlanError};
+use engine::{Milestones, Setup};
 use results::VerdictDocument;
 use results::run_dir::{EventWriter, NODES_DIR, RunDirError};
 use workloads::checks::RunReport;
-use workloads::options::StartDate;
-use workloads::options::UnknownNameError;
+use workloads::options::{StartDate, UnknownNameError};
 use workloads::random::Seed;
 use workloads::{Event, LoadError, RunOptions, resolve_scenario, resolve_workload};
 
 use crate::driver::cancellation::Cancellation;
 use crate::driver::virtual_time::Probes;
 use crate::driver::{RunSpec, StopHandle, in_process};
-use crate::engine::{Milestones, Setup};
-use crate::plan::{Plan, PlanError};
 use crate::program::{Program, program_argv};
 use crate::supervisor::NodeLimits;
-
 use builds::Builds;
 pub(crate) use calibrate::profile;
 pub use calibrate::{CalibrationError, calibrate};

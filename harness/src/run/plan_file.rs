@@ -2,16 +2,16 @@
 
 use std::path::{Path, PathBuf};
 
+use engine::plan::{Plan, PlanError};
 use results::Exit;
 use results::outcome::{CLASS_FILE, EXPORT_DIR, GRADE_FILE};
 use results::run_dir::{
-    ENVIRONMENT_FILE, FORMAT, NODES_DIR, PLAN_FILE, PROGRAMS_DIR, RunDirError, read_schema,
-    read_text,
+    ENVIRONMENT_FILE, NODES_DIR, PLAN_FILE, PROGRAMS_DIR, RunDirError, read_schema, read_text,
 };
+use workloads::event::RUN_FORMAT;
 use workloads::syntax::FileErrors;
 
 use super::auth_tag::{plan_tag, stored_plan_tag};
-use crate::plan::{Plan, PlanError};
 use crate::program::{Program, split_entry};
 use crate::sandbox_policy::{Trust, is_shared};
 
@@ -101,7 +101,7 @@ fn to_relative(path: &Path, cwd: &Path) -> Option<PathBuf> {
 pub(crate) fn load(path: &Path, workload_text: Option<String>) -> Result<Plan, OpenRunError> {
     let format = read_schema(path)?;
     let path = path.to_owned();
-    if format.as_deref() != Some(FORMAT) {
+    if format.as_deref() != Some(RUN_FORMAT) {
         return Err(RunDirError::UnsupportedFormat { path, format }.into());
     }
 

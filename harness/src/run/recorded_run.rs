@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use engine::plan::Plan;
 use results::document::{EnvironmentDocument, FileRole, TimeMode};
 use results::run_dir::{NODES_DIR, PLAN_FILE, PROGRAMS_DIR, RunDirError, read_text};
 use results::{RunDir, VerdictDocument};
@@ -12,7 +13,6 @@ use super::auth_tag::environment_tag;
 use super::plan_file;
 pub use super::plan_file::OpenRunError;
 use crate::custom_model;
-use crate::plan::Plan;
 use crate::program::environment::RecordedVariables;
 use crate::program::{Program, split_entry};
 use crate::sandbox_policy::SandboxFactory;

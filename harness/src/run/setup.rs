@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use checker::Verdict;
 use checker::report::Step;
+use engine::plan::Plan;
 use results::VerdictDocument;
 use results::document::Setup;
 use results::quote::shell_quote;
@@ -11,7 +12,6 @@ use workloads::Scenario;
 use workloads::scenario::Variables;
 
 use super::cluster::package_versions;
-use crate::plan::Plan;
 
 /// Limit on the processes whose commands are listed.
 const MAX_COMMANDS: usize = 12;

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use checker::Verdict;
 use checker::report::{CheckResult, Evidence};
+use engine::plan::Plan;
 use results::document::{DeterminismLevel, TimeMode};
 use results::run_dir::remove_tree;
 use results::{RunDir, VerdictDocument};
@@ -12,7 +13,6 @@ use super::clock::SIMULATION_CHECK_NAME;
 use super::diff_summary::format_summary;
 use super::{ClockMode, ExecutionMode, RunError, RunLocation, log_paths, run_plan, test_command};
 use crate::driver::cancellation::Cancellation;
-use crate::plan::Plan;
 use crate::program::Program;
 use crate::run::journal_diff::{Comparison, compare_runs};
 

@@ -31,7 +31,7 @@ fn log_goes_to_stderr_and_does_not_affect_the_run() {
     let on = run_with_log("debug", "OTHER");
 
     assert!(!off.stderr.contains("DEBUG"), "{off}");
-    for target in ["harness::engine", "harness::driver"] {
+    for target in ["engine", "harness::driver"] {
         assert!(on.stderr.contains(&format!("DEBUG {target}")), "{on}");
     }
     assert!(!on.stderr.contains("TRACE"), "{on}");

@@ -23,7 +23,7 @@ const LAYERS: &[(&str, &str)] = &[
     ),
     (
         "harness",
-        "terminal plan engine os deadline program sandbox_policy fingerprint diagnose supervisor \
+        "terminal os deadline program sandbox_policy fingerprint diagnose supervisor \
          traced_process prepare custom_model driver run explore batch dashboard cli",
     ),
     (
@@ -37,7 +37,7 @@ const LAYERS: &[(&str, &str)] = &[
     ),
     (
         "harness/vtime",
-        "aliases capabilities debuggee failure socket command switch host_time stubs sys memory \
+        "aliases capabilities debuggee failure host command switch host_time stubs sys memory \
          arch model image time_slice tracer probe unsupported",
     ),
 ];

@@ -37,6 +37,11 @@ pub(crate) const CRATES: &[WorkspaceCrate] = &[
         &["checker", "hardware", "protocol"],
     ),
     workspace_crate("nodes", "nodes", &["protocol", "support"]),
+    workspace_crate(
+        "engine",
+        "harness/engine",
+        &["checker", "hardware", "nodes", "protocol", "workloads"],
+    ),
     workspace_crate("results", "results", &["checker", "workloads"]),
     workspace_crate("sandbox", "harness/sandbox", &[]),
     workspace_crate(
@@ -49,6 +54,7 @@ pub(crate) const CRATES: &[WorkspaceCrate] = &[
         "harness",
         &[
             "checker",
+            "engine",
             "hardware",
             "protocol",
             "workloads",

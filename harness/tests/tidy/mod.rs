@@ -112,7 +112,7 @@ const PURE_DIRS: &[&str] = &[
     "workloads/src",
     "workloads/hardware/src",
     "workloads/protocol/src",
-    "harness/src/engine",
+    "harness/engine/src",
     "nodes/src/quorum",
     "nodes/src/reference",
 ];

@@ -7,9 +7,8 @@ use std::fs::File;
 use std::path::PathBuf;
 
 use bytes::Bytes;
+use hardware::socket::SocketEvent;
 use hardware::{DiskHit, FileSystem};
-
-use crate::socket::SocketEvent;
 
 /// Virtual time in nanoseconds since the world started.
 pub type TimeNs = u64;

@@ -8,7 +8,6 @@
 //! Each of the main modules imports only from those listed above it:
 //!
 //! - `aliases`: the fixed names under which programs see their directories.
-//! - `socket`: the events and commands through which the caller simulates a network.
 //! - `switch`: the record of a thread switch that exploration has forced.
 //! - `sys`: wrappers for ptrace, seccomp, fork and file descriptors.
 //! - `memory`: typed access to a tracee's memory.
@@ -28,7 +27,7 @@ mod capabilities;
 mod command;
 mod debuggee;
 mod failure;
-mod socket;
+mod host;
 mod switch;
 
 cfg_if::cfg_if! {
@@ -57,6 +56,10 @@ cfg_if::cfg_if! {
     }
 }
 
+pub use hardware::socket::{
+    ConnectError, ConnectionId, Datagram, End, Side, SocketCommand, SocketEvent, Timeouts,
+};
+
 pub use aliases::{HIDDEN_PREFIX, HOOKS_ROOT, NODES_ROOT, PathAliases, relative_to_program};
 pub use capabilities::HostCapabilities;
 pub use command::{
@@ -65,10 +68,8 @@ pub use command::{
 };
 pub use debuggee::{Activity, Debuggee, Runtime};
 pub use failure::{Failure, HostFault, ProgramFault};
+pub use host::Host;
 pub use model::determinism::{Determinism, Diagnostic, Diagnostics, Impact};
-pub use socket::{
-    ConnectError, ConnectionId, Datagram, End, Host, Side, SocketCommand, SocketEvent, Timeouts,
-};
 pub use switch::{Actor, Switch, SwitchPoint};
 
 /// Whether this build supports virtual time. [`probe()`] checks whether the machine allows it.

@@ -8,6 +8,7 @@ use std::env::consts::{ARCH, OS};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use hardware::socket::SocketCommand;
 use hardware::{ClockSkew, DiskFault, LostChange};
 
 use crate::aliases::PathAliases;
@@ -15,8 +16,8 @@ use crate::capabilities::HostCapabilities;
 use crate::command::{Command, Error, Event, Progress, Settings, TimeNs};
 use crate::debuggee::{Debuggee, Runtime};
 use crate::failure::Failure;
+use crate::host::Host;
 use crate::model::determinism::{Determinism, Diagnostics};
-use crate::socket::{Host, SocketCommand};
 use crate::switch::Switch;
 
 /// Reports that virtual time is unavailable.

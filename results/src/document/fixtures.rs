@@ -4,6 +4,7 @@ use checker::report::{Anomaly, AnomalyKind, CheckResult};
 use checker::testing::passed_check;
 use checker::{EventKind, Verdict};
 use serde_json::json;
+use workloads::event::TrafficCounts;
 
 use super::*;
 

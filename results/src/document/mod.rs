@@ -15,9 +15,10 @@ mod suite_check;
 mod switches;
 mod verdict;
 
+pub use checker::report::{LatencyMs, MessageCounts, OpCounts};
+
 pub use blame::{BlameDocument, BlameFinding, BlamePoint, BlameRise};
 pub use check::{CheckDocument, WitnessOp};
-pub use checker::report::{LatencyMs, MessageCounts, OpCounts};
 pub use class::{ClassDocument, FailureGroup, Submission};
 pub use environment::{BuildInfo, CpuInfo, EnvironmentDocument, FileRole, ProgramFile};
 pub use evidence::{
@@ -29,7 +30,7 @@ pub use grade::{
 };
 pub use multi_run::MultiRunDocument;
 pub use sandbox_info::{SandboxInfo, SandboxLevel};
-pub use stats::{Stats, TrafficCounts};
+pub use stats::Stats;
 pub use suite_check::{
     ItemCoverage, SuiteCheckDocument, UnstableItem, VariantOutcome, VariantResult,
 };

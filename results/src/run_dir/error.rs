@@ -3,6 +3,8 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use workloads::event::RUN_FORMAT;
+
 use crate::exit::Exit;
 use crate::quote::escape_and_truncate_end;
 
@@ -85,7 +87,7 @@ pub enum RunDirError {
         "{} was recorded in an unsupported format: expected {}, found {}. Run the test again, or \
          use the version of Splitbrain that recorded it",
         path.display(),
-        super::FORMAT,
+        RUN_FORMAT,
         escape_and_truncate_end(format.as_deref().unwrap_or("none"), 40)
     )]
     UnsupportedFormat {

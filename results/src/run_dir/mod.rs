@@ -30,13 +30,17 @@ mod validate;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
+use workloads::event::RUN_FORMAT;
 
+use crate::document::{BlameDocument, EnvironmentDocument, Evidence, VerdictDocument};
 pub(crate) use create::RUN_FILES;
 pub use error::RunDirError;
 pub use events::{EventReader, EventWriter, RecordingSummary};
-pub use files::{MAX_LOG_FILE_BYTES, read_text};
+pub use files::{
+    MAX_LOG_FILE_BYTES, open_regular_file, read_json, read_text, resolve_subdir, write_atomically,
+    write_json,
+};
 pub(crate) use files::{is_present, read_line, readable_entries};
-pub use files::{open_regular_file, read_json, resolve_subdir, write_atomically, write_json};
 pub use history::HistoryReader;
 pub use journal::{JournalReader, hash_journal};
 pub(crate) use line::JournalEvent;
@@ -52,11 +56,6 @@ pub use stored::{START_DIR, read_verdict, replay_command, write_verdict};
 pub use trim::{remove_and_list, trim_to_size};
 pub use usage::{SizeError, check_size, disk_usage, tree_entries};
 pub(crate) use validate::validate_history_line;
-
-use crate::document::{BlameDocument, EnvironmentDocument, Evidence, VerdictDocument};
-
-/// The format of all files in a run directory. It is the `schema` field of the plan.
-pub const FORMAT: &str = "splitbrain/run/1";
 
 /// File name of the plan, which holds everything that is decided before the run starts.
 pub const PLAN_FILE: &str = "plan.json";
@@ -158,14 +157,14 @@ impl RunDir {
     ///
     /// # Errors
     ///
-    /// Fails if the directory has no readable `plan.json`, or is not in the current [`FORMAT`].
+    /// Fails if the directory has no readable `plan.json`, or is not in the current [`RUN_FORMAT`].
     pub fn open(path: &Path) -> Result<Self, RunDirError> {
         let path = path.to_owned();
         if !is_present(&path.join(PLAN_FILE)) {
             return Err(RunDirError::NotARunDir { path });
         }
         match read_schema(&path.join(PLAN_FILE))? {
-            Some(format) if format == FORMAT => Ok(Self { path, _lock: None }),
+            Some(format) if format == RUN_FORMAT => Ok(Self { path, _lock: None }),
             format => Err(RunDirError::UnsupportedFormat { path, format }),
         }
     }

@@ -76,7 +76,7 @@ fn replaces_previous_run() {
 fn verdict_is_written_atomically() {
     let root = tempfile::tempdir().expect("create directory");
     let dir = RunDir::create_at(root.path()).expect("create directory");
-    dir.write_plan(&serde_json::json!({"schema": FORMAT}))
+    dir.write_plan(&serde_json::json!({"schema": RUN_FORMAT}))
         .expect("write succeeds");
     dir.write_verdict(&fixtures::valid_verdict())
         .expect("write succeeds");

@@ -1,10 +1,11 @@
-//! The faults of clocks and disks.
+//! The interface of the simulated hardware: sockets, and the faults of clocks and disks.
 //!
-//! A plan requests them, the tracer injects them, and the journal records their effects. This crate
-//! lets all three use the same types, although the tracer does not depend on the workloads.
+//! The engine decides what happens, the tracer carries it out, and the journal records it. This
+//! crate lets all three use the same types, although neither of the first two depends on the other.
 
 mod clock;
 mod disk;
+pub mod socket;
 
 pub use clock::ClockSkew;
 pub use disk::{DiskFault, DiskHit, DiskMode, FileSystem, LostChange};

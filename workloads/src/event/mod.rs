@@ -18,7 +18,18 @@ mod start_error;
 mod storm;
 mod symptom;
 mod test;
+mod traffic;
 
+use std::fmt;
+use std::sync::Arc;
+
+use checker::canonical_json;
+use checker::history::{Invocation, Operation};
+use protocol::RawValue;
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::fault::FaultSpec;
 pub use check::{
     CheckEvent, CheckFailure, CheckOutcome, LineDifference, Mismatch, Obstacle, PartialResponse,
     TaskOutcome,
@@ -35,17 +46,10 @@ pub use start_error::StartError;
 pub use storm::{Storm, StormCriterion, StormSample};
 pub use symptom::{Exchange, FormatMistake, InitOutput, ServerStage, Symptom};
 pub use test::{TestResult, TestStatus};
+pub use traffic::TrafficCounts;
 
-use std::fmt;
-use std::sync::Arc;
-
-use checker::canonical_json;
-use checker::history::{Invocation, Operation};
-use protocol::RawValue;
-use serde::Deserialize;
-use serde_json::Value;
-
-use crate::fault::FaultSpec;
+/// The format of all files in a run directory. It is the `schema` field of the plan.
+pub const RUN_FORMAT: &str = "splitbrain/run/1";
 
 /// An event in a run.
 #[derive(Debug, Clone)]

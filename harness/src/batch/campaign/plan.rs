@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use engine::plan::{Plan, PlanError};
 use results::campaign::{Cell, Manifest, Origin, Shard};
 use workloads::campaign::{Campaign, PlannedRun};
 use workloads::resolve_scenario;
@@ -11,7 +12,6 @@ use crate::batch::executor::LimitFlags;
 use crate::batch::store::now;
 use crate::custom_model;
 use crate::fingerprint::Fingerprint;
-use crate::plan::{Plan, PlanError};
 use crate::prepare::add_given_program;
 use crate::program::Program;
 use crate::run::{ClockMode, add_scenario};

@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use checker::Verdict;
+use engine::plan::Plan;
 use results::document::BlameDocument;
 use results::outcome::{CommandOutcome, ResultDocument};
 use results::quote::shell_quote;
@@ -17,7 +18,6 @@ use crate::batch::error::FatalError;
 use crate::batch::executor::Executor;
 use crate::explore::blame::report::{Samples, to_document};
 use crate::explore::blame::{Baseline, NarrowingSearch, Tally, Trial, TurningPointSearch};
-use crate::plan::Plan;
 use crate::program::Program;
 use crate::run::RunError;
 use crate::run::recorded_run::RecordedRun;

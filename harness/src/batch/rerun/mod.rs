@@ -13,6 +13,7 @@ pub(crate) mod shrink;
 use std::path::Path;
 use std::time::Duration;
 
+use engine::plan::Plan;
 use results::VerdictDocument;
 use results::run_dir::remove_tree;
 use serde::{Deserialize, Serialize};
@@ -22,7 +23,6 @@ use super::error::FatalError;
 use super::executor::{Executor, Task};
 use crate::driver::virtual_time::Probes;
 use crate::explore::blame::Trial;
-use crate::plan::Plan;
 use crate::program::{Program, program_argv};
 use crate::run::{self, ClockMode, EventCallback, RunLocation, plan_file};
 

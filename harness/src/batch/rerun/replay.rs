@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use checker::Verdict;
 use checker::report::CheckResult;
+use engine::plan::Plan;
 use nix::unistd::{AccessFlags, access};
 use results::document::TimeMode;
 use results::outcome::CommandOutcome;
@@ -18,7 +19,6 @@ use crate::batch::store::{DEFAULT_STORE_DIR, now};
 use crate::driver::virtual_time::Probes;
 use crate::driver::virtual_time::capture::Capture;
 use crate::explore::replay::{NearbySchedules, ReplayContext, RetestOutcome, replay_verdict};
-use crate::plan::Plan;
 use crate::program::{Program, program_argv};
 use crate::run::recorded_run::RecordedRun;
 use crate::run::report::save_html;

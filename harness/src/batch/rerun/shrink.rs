@@ -5,6 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
+use engine::plan::Plan;
 use results::outcome::CommandOutcome;
 use results::run_dir::remove_tree;
 use results::{Exit, RunDir, VerdictDocument};
@@ -20,7 +21,6 @@ use crate::explore::shrink::report::to_json;
 use crate::explore::shrink::{
     FailureSignature, NoFailureError, OperationCollector, RunTrace, Shrinker, TrialOutcome,
 };
-use crate::plan::Plan;
 use crate::program::Program;
 use crate::run::recorded_run::RecordedRun;
 use crate::run::report::save_html;

@@ -4,6 +4,7 @@ use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use engine::plan::Plan;
 use results::Exit;
 use results::quote::{escape_control, shell_quote};
 use results::run_dir::{PLAN_FILE, has_recording};
@@ -14,7 +15,6 @@ use crate::batch::rerun::restore::restore;
 use crate::cli::output::Output;
 use crate::cli::store::unpack_if_bundle;
 use crate::cli::{FatalError, scenario};
-use crate::plan::Plan;
 use crate::prepare::{UntrustedPart, refuse_outward_link};
 use crate::program::environment::restore_environment;
 use crate::program::{Program, program_argv, split_entry};

@@ -5,20 +5,20 @@
 
 mod node_clock;
 mod storage;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeSet, VecDeque};
 
 use bytes::Bytes;
+use engine::plan::Plan;
+use engine::{Engine, EngineOutcome, HostLimits, Input, MAX_LINES_PER_VIRTUAL_SECOND, TimeNs};
 use hardware::{ClockSkew, LostChange};
 use nodes::{Instance, InstanceConfig, Outputs};
 use workloads::{Event, Scenario};
 
 use super::executor::{Driver, NodeBackend};
 use super::spec::RunFiles;
-use crate::engine::{
-    Engine, EngineOutcome, HostLimits, Input, MAX_LINES_PER_VIRTUAL_SECOND, TimeNs,
-};
-use crate::plan::Plan;
 use node_clock::NodeClock;
 use storage::Storage;
 

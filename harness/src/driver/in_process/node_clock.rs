@@ -1,8 +1,7 @@
 //! A simulated node clock, with an offset and a drift.
 
+use engine::TimeNs;
 use hardware::ClockSkew;
-
-use crate::engine::TimeNs;
 
 /// The wall-clock time at the start of a run: 2024-01-01, in nanoseconds since the Unix epoch.
 const START_WALL_TIME_NS: i64 = 1_704_067_200_000_000_000;

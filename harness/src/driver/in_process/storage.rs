@@ -1,9 +1,8 @@
 //! The storage file of a node in this process, with a simple model of power loss.
 
+use engine::TimeNs;
 use hardware::LostChange;
 use nodes::SyncPolicy;
-
-use crate::engine::TimeNs;
 
 /// The duration of a sync that a node does not wait for.
 const SYNC_NS: TimeNs = 5_000_000;

@@ -7,6 +7,7 @@ mod relay;
 use std::io;
 use std::time::{Duration, Instant};
 
+use engine::{EngineOutcome, Input, TimeNs};
 use hardware::ClockSkew;
 use tokio::sync::mpsc;
 use vtime::SocketCommand;
@@ -16,7 +17,6 @@ use super::executor::{Driver, NodeBackend};
 use super::{NodeReport, RunSpec, StopHandle};
 use crate::diagnose::StopReason;
 use crate::driver::cancellation::EXIT_GRACE_PERIOD;
-use crate::engine::{EngineOutcome, Input, TimeNs};
 use crate::supervisor::{
     NodeEvent, NodeEventKind, ProcessExit, ProcessState, SendError, StderrLog, Supervisor,
 };

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use engine::TimeNs;
 use hardware::{ClockSkew, DiskFault, LostChange};
 use vtime::{EventKind, Host, SocketCommand, World};
 use workloads::Event;
@@ -19,7 +20,6 @@ use crate::diagnose::StopReason;
 use crate::driver::cancellation::EXIT_GRACE_PERIOD;
 use crate::driver::executor::NodeBackend;
 use crate::driver::{NodeReport, RunSpec};
-use crate::engine::TimeNs;
 use crate::program::Program;
 use crate::sandbox_policy::{SandboxFactory, path_aliases};
 use crate::supervisor::{LineSplitter, NodeLimits, OutputSegment, StderrLog};

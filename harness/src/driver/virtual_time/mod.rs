@@ -16,6 +16,9 @@ pub(crate) mod work_dirs;
 use std::io;
 
 use checker::Verdict;
+use engine::{
+    Computation, ComputeLimits, EngineOutcome, Input, MAX_LINES_PER_VIRTUAL_SECOND, TimeNs,
+};
 use results::document::{NodeStacks, ThreadSwitch};
 use vtime::{Event as WorldEvent, EventKind, Failure, Progress, TimeSlice, World};
 use workloads::Event;
@@ -23,9 +26,6 @@ use workloads::Event;
 use super::executor::Driver;
 use super::{NodeReport, RunSpec, StopHandle, WorkDirs};
 use crate::diagnose::StopReason;
-use crate::engine::{
-    Computation, ComputeLimits, EngineOutcome, Input, MAX_LINES_PER_VIRTUAL_SECOND, TimeNs,
-};
 use crate::supervisor::OutputSegment;
 use crate::traced_process;
 use backend::VirtualBackend;

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::{fs, io};
 
+use engine::plan::Plan;
 use results::run_dir::{make_writable, remove_tree};
 use tempfile::TempDir;
 use vtime::HIDDEN_PREFIX;
 use workloads::fault::Fault;
 
 use super::work_dirs::WorkDirs;
-use crate::plan::Plan;
 use crate::prepare::copy_tree;
 
 /// Copies of the files that nodes had before their first start, such as their configuration.

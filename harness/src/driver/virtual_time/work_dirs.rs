@@ -9,10 +9,10 @@ use std::io;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
+use engine::plan::Plan;
 use results::run_dir::{PROGRAMS_DIR, REMOVED_FILE, make_writable, remove_tree, trim_to_size};
 use sandbox::lookup;
 
-use crate::plan::Plan;
 use crate::sandbox_policy::{create_private_dir, discard_large_dir, work_root};
 
 /// Number of slots, which limits the concurrent runs of one user.

@@ -2,12 +2,12 @@
 
 use checker::Verdict;
 use checker::report::CheckResult;
+use engine::Milestones;
+use engine::plan::{Fork, Plan, PlanError, PlannedFault};
 use serde::{Deserialize, Serialize};
 use workloads::random::Seed;
 
-use crate::engine::Milestones;
 use crate::explore::shrink::FailureSignature;
-use crate::plan::{Fork, Plan, PlanError, PlannedFault};
 
 /// The shortest default horizon.
 const MIN_HORIZON_NS: u64 = 1_000_000_000;
@@ -170,7 +170,6 @@ mod tests {
     use checker::report::{Anomaly, AnomalyKind};
 
     use super::*;
-    use crate::plan::echo_options;
 
     fn trial(send_times_ns: &[u64], anomaly: Option<AnomalyKind>) -> Trial {
         let mut checks = Vec::new();
@@ -188,7 +187,11 @@ mod tests {
 
     #[test]
     fn counts_only_the_same_failure_after_the_same_prefix() {
-        let plan = Plan::generate(Vec::new(), Seed(1), echo_options()).expect("a plan");
+        let options = workloads::RunOptions {
+            workload: "echo".to_owned(),
+            ..Default::default()
+        };
+        let plan = Plan::generate(Vec::new(), Seed(1), options).expect("a plan");
         let lost = Some(AnomalyKind::LostAdd);
         let phantom = Some(AnomalyKind::PhantomAdd);
         let baseline = Baseline::new(plan, trial(&[1, 2, 3], lost), None).expect("a failure");

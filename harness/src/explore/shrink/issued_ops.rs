@@ -1,9 +1,9 @@
 //! Records which operations a run issued, by client and number.
 
+use engine::plan::Plan;
 use workloads::Event;
 
 use super::OperationId;
-use crate::plan::Plan;
 
 /// Collects the operations of the main phase during a run.
 #[derive(Debug)]

@@ -21,13 +21,14 @@ mod step;
 
 use std::collections::BTreeSet;
 
-use crate::plan::Plan;
+use engine::plan::Plan;
+use strum::VariantArray;
+
 pub use failure_signature::{FailureSignature, NoFailureError};
 pub use issued_ops::OperationCollector;
 use premises::Premises;
 pub use size::PlanSize;
 use step::ShrinkStep;
-use strum::VariantArray;
 
 /// Identifies an operation of the main phase by (client index, operation number).
 pub type OperationId = (usize, u64);

@@ -4,10 +4,9 @@
 //! expect a write to fail because two links are cut. Without the cuts a correct program would fail
 //! it too, so a shrunk run must keep them.
 
+use engine::plan::{Plan, PlannedFault, Until};
 use workloads::resolve_scenario;
 use workloads::scenario::CheckTarget;
-
-use crate::plan::{Plan, PlannedFault, Until};
 
 /// The parts of a plan that must not be reduced.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

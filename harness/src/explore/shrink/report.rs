@@ -1,12 +1,12 @@
 //! Formats the result of shrinking.
 
 use checker::formatting::pluralize;
+use engine::plan::{Plan, PlannedFault, Trigger, Until};
 use results::VerdictDocument;
 use results::render::{Style, render_list, wrap_to_terminal};
 use serde_json::{Value, json};
 
 use super::{PlanSize, Shrinker, StepSummary};
-use crate::plan::{Plan, PlannedFault, Trigger, Until};
 
 /// Formats the table of shrinking steps, the summary and the remaining faults. `complete` is
 /// whether the search ended by itself.
@@ -124,7 +124,6 @@ fn size_to_json(size: PlanSize) -> Value {
 mod tests {
     use super::*;
     use crate::explore::shrink::{OperationId, RunTrace, TrialOutcome};
-    use crate::plan::echo_options;
     use workloads::RunOptions;
     use workloads::fault::Fault;
     use workloads::random::Seed;
@@ -142,7 +141,8 @@ mod tests {
             nemesis: vec![Fault::Kill],
             time_limit: 4.0,
             nemesis_interval: 4.0,
-            ..echo_options()
+            workload: "echo".to_owned(),
+            ..RunOptions::default()
         };
         let plan =
             Plan::generate(vec!["node".to_owned()], Seed(3), options).expect("valid options");

@@ -3,8 +3,7 @@
 use std::fmt;
 
 use checker::formatting::pluralize;
-
-use crate::plan::{Plan, PlannedFault};
+use engine::plan::{Plan, PlannedFault};
 
 /// The size of a plan in each of the main dimensions that shrinking reduces.
 #[derive(Debug, Clone, Copy, PartialEq)]

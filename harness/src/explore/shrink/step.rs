@@ -1,13 +1,13 @@
 //! The shrinking steps, each of which reduces one part of a plan.
 
 use checker::{Budget, delta_debug};
+use engine::plan::{Plan, PlannedFault};
 use strum::{IntoStaticStr, VariantArray};
 use workloads::options::Liveness;
 use workloads::resolve_scenario;
 
 use super::RunTrace;
 use super::size::PlanSize;
-use crate::plan::{Plan, PlannedFault};
 
 /// One part of a plan that can be reduced. Steps are tried in the order of declaration.
 ///

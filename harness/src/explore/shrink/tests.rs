@@ -1,5 +1,6 @@
 //! Tests the shrinker against an oracle that knows the cause of the failure.
 
+use engine::plan::PlannedFault;
 use proptest::prelude::*;
 use workloads::RunOptions;
 use workloads::fault::Fault;
@@ -7,7 +8,6 @@ use workloads::options::LatencyDist;
 use workloads::random::Seed;
 
 use super::*;
-use crate::plan::PlannedFault;
 
 /// The minimal conditions under which a plan fails.
 #[derive(Debug, Clone)]

@@ -27,6 +27,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use engine::Setup;
 use results::run_dir::PROGRAMS_DIR;
 use sandbox::lookup;
 use workloads::Scenario;
@@ -38,7 +39,6 @@ use super::{ClockMode, RunError};
 use crate::diagnose::StopReason;
 use crate::driver::RunSpec;
 use crate::driver::cancellation::Cancellation;
-use crate::engine::Setup;
 use crate::prepare::copy_tree;
 use crate::program::{Grant, Program};
 use build::{BuildError, BuiltTree, FailedStep};

@@ -12,6 +12,8 @@ use std::time::{Duration, Instant};
 
 use checker::Verdict;
 use checker::report::AnomalyKind;
+use engine::plan::Plan;
+use engine::{ScriptEnd, Setup};
 use results::run_dir::remove_tree;
 use workloads::checks::worst_self_report;
 use workloads::event::{ExitStatus, Language, StartError};
@@ -26,8 +28,6 @@ use crate::diagnose::StopReason;
 use crate::driver::cancellation::Cancellation;
 use crate::driver::virtual_time::Probes;
 use crate::driver::{NodeReport, RunSpec, StopHandle};
-use crate::engine::{ScriptEnd, Setup};
-use crate::plan::Plan;
 use crate::program::Program;
 use crate::supervisor::NodeLimits;
 

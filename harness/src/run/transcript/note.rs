@@ -1,11 +1,11 @@
 //! Builds the explanatory note in the result of a transcript case.
 
 use checker::Verdict;
+use engine::OutputBuffer;
 use workloads::suite::transcript::{Case, TranscriptResult};
 
 use super::Termination;
 use crate::diagnose::summarize_exit;
-use crate::engine::OutputBuffer;
 
 /// The state of a case after its program has terminated.
 pub(super) struct CaseOutcome<'a> {

@@ -4,8 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use harness::engine::{Engine, HostLimits, Input, Output};
-use harness::plan::Plan;
+use engine::plan::Plan;
+use engine::{Engine, HostLimits, Input, Output};
 use serde_json::{Value, json};
 use workloads::checks::RunReport;
 use workloads::event::MessageEventKind;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker::history::Operation;
 use checker::report::{Anomaly, AnomalyKind};
-use harness::plan::Plan;
+use engine::plan::Plan;
 use harness::run::simulate;
 use serde_json::Value;
 use support::sample;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use checker::Verdict;
-use harness::plan::{Plan, Trigger};
+use engine::plan::{Plan, Trigger};
 use harness::run::{simulate, simulate_plan};
 use support::sample;
 use workloads::campaign::{Calibrator, Campaign, MatrixCell, Timing};

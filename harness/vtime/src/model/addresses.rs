@@ -3,7 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use super::entropy::stable_hash;
-use crate::socket::Host;
+use crate::host::Host;
 
 /// Size of `struct sockaddr_in`.
 const SOCKADDR_IN_BYTES: usize = 16;

@@ -4,7 +4,7 @@
 use core::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use super::addresses;
-use crate::socket::Host;
+use crate::host::Host;
 
 /// The size of `struct ifreq`, which consists of a name and a union.
 pub(crate) const IFREQ_BYTES: usize = 40;

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use hardware::ClockSkew;
+use hardware::socket::SocketCommand;
 
 use super::network::SocketRole;
 use super::state::TimerKey;
@@ -12,8 +13,8 @@ use super::{Stats, World};
 use crate::aliases::PathAliases;
 use crate::command::{Command, Error, TimeNs};
 use crate::failure::Failure;
+use crate::host::Host;
 use crate::model::determinism::{Determinism, Diagnostics};
-use crate::socket::{Host, SocketCommand};
 use crate::sys::watchdog::{TICK_MS, process_cpu_ticks};
 
 /// Nodes and their resources.

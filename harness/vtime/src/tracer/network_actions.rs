@@ -3,13 +3,14 @@
 use std::os::fd::AsFd;
 use std::os::unix::ffi::OsStrExt;
 
+use hardware::socket::SocketEvent;
+
 use super::World;
 use super::network::{Action, Network, SocketOwner};
 use super::state::{Process, ResumeAction, WaitReason};
 use super::syscalls::fd_probe::socket_inode;
 use crate::command::{Event, EventKind};
 use crate::image::page;
-use crate::socket::SocketEvent;
 use crate::sys::fd::{pidfd_getfd, send_nonblocking};
 
 impl World {

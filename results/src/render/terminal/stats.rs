@@ -1,10 +1,11 @@
 //! Renders the statistics of a run.
 
 use checker::formatting::pluralize;
+use workloads::event::TrafficCounts;
 
 use super::style::Style;
 use super::text::{format_duration_ms, format_paragraph};
-use crate::document::{LatencyMs, Stats, TrafficCounts};
+use crate::document::{LatencyMs, Stats};
 
 /// Renders the statistics of a run, prefixed with the name of its workload or scenario.
 pub(super) fn render_stats(name: &str, stats: &Stats, style: Style) -> String {

@@ -4,12 +4,12 @@ use std::net::SocketAddr;
 use std::os::fd::{AsFd, AsRawFd};
 use std::os::unix::net::UnixStream;
 
+use hardware::socket::{ConnectError, ConnectionId, End, SocketCommand, SocketEvent};
 use nix::errno::Errno;
 use nix::sys::socket::{MsgFlags, recv};
 
 use super::{Action, Network, PendingConnection, SocketOwner, SocketState, TracerEnd};
 use crate::model::addresses::choose_socket;
-use crate::socket::{ConnectError, ConnectionId, End, SocketCommand, SocketEvent};
 use crate::sys::fd::send_nonblocking;
 
 /// Size of an end's outbox above which it counts as congested.

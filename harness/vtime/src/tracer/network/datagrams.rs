@@ -9,13 +9,13 @@ use std::net::SocketAddr;
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 
 use bytes::Bytes;
+use hardware::socket::{Datagram, SocketEvent};
 use nix::errno::Errno;
 use nix::sys::socket::{MsgFlags, recv};
 
 use super::{Action, Network, Protocol};
 use crate::model::footprint::Footprint;
 use crate::model::{addresses, interfaces};
-use crate::socket::{Datagram, SocketEvent};
 use crate::sys::fd::{poll, poll_all, send_nonblocking};
 
 /// The capacity of a mailbox. Further datagrams are dropped, as by a full receive buffer.

@@ -3,12 +3,12 @@
 use std::os::fd::{AsFd, AsRawFd};
 
 use bytes::Bytes;
+use hardware::socket::{End, SocketEvent};
 use nix::errno::Errno;
 use nix::sys::epoll::{EpollEvent, EpollTimeout};
 use nix::sys::socket::{MsgFlags, recv};
 
 use super::{Action, LISTENER_KEY, MAILBOX_KEY, Network, key_to_end};
-use crate::socket::{End, SocketEvent};
 use crate::sys::fd::poll_all;
 
 /// Maximum number of reads from one end before the caller gets a chance to throttle it.

@@ -31,15 +31,16 @@ use std::os::fd::AsRawFd;
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::{Path, PathBuf};
 
+use hardware::socket::{ConnectionId, End, Side, SocketEvent, Timeouts};
 use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::socket::{AddressFamily, Backlog, SockFlag, SockType, UnixAddr, bind, listen};
 
 use super::state::ThreadId;
 use crate::command::{Event, EventKind};
+use crate::host::Host;
 use crate::model::addresses::{Binding, loopback_like, unspecified};
 use crate::model::footprint::{ENTRY_BYTES, Footprint, total_bytes};
-use crate::socket::{ConnectionId, End, Host, Side, SocketEvent, Timeouts};
 pub(crate) use datagrams::Mailbox;
 pub(crate) use socket::{Protocol, Socket, SocketState};
 use unix_names::UnixNames;

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
+use hardware::socket::{End, Timeouts};
 use libc::{IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, SOL_SOCKET};
 
 use crate::model::addresses::Binding;
 use crate::model::footprint::{ENTRY_BYTES, Footprint};
-use crate::socket::{End, Timeouts};
 
 /// The protocol of a simulated socket.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,8 +1,9 @@
 //! Looks up and registers sockets on behalf of system calls.
 
+use hardware::socket::End;
+
 use super::unix_names::UnixNames;
 use super::{Listener, Mailbox, Network, Socket};
-use crate::socket::End;
 use crate::tracer::state::ThreadId;
 
 /// Maximum number of open connection ends of one node.

@@ -2,12 +2,11 @@
 
 use std::os::fd::AsFd;
 
+use hardware::socket::{End, SocketEvent};
 use libc::POLLOUT;
 
 use super::{NetResult, Target, create_socket, inject, pair_with_tracer, report_unsupported};
 use crate::arch::page::ADDRESS;
-
-use crate::socket::{End, SocketEvent};
 use crate::sys::fd::send_nonblocking;
 use crate::tracer::World;
 use crate::tracer::network::{SocketRole, SocketState};

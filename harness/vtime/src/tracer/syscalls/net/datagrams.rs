@@ -3,6 +3,7 @@
 use std::mem::offset_of;
 use std::net::{IpAddr, Ipv6Addr};
 
+use hardware::socket::Datagram;
 use libc::{IPPROTO_IP, IPPROTO_IPV6, mmsghdr, msghdr};
 
 use super::{
@@ -10,7 +11,6 @@ use super::{
     write_memory,
 };
 use crate::model::interfaces;
-use crate::socket::Datagram;
 use crate::tracer::World;
 use crate::tracer::network::{Network, Protocol, Socket, SocketState};
 use crate::tracer::syscalls::fd_probe::FdProbe;

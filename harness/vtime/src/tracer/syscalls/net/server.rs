@@ -4,12 +4,13 @@ use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::os::fd::AsFd;
 
+use hardware::socket::{End, SocketEvent};
+
 use super::{
     AddressOutput, NetResult, Target, create_paired_socket, discard_input, pair_with_tracer,
     write_address,
 };
 use crate::model::addresses::{self, Binding};
-use crate::socket::{End, SocketEvent};
 use crate::sys::fd::send_nonblocking;
 use crate::tracer::World;
 use crate::tracer::network::{Listener, Network, Protocol, Socket, SocketRole, SocketState};

@@ -1,0 +1,116 @@
+//! The operations of the final phase.
+
+use workloads::GeneratedOp;
+
+use super::Clients;
+use crate::context::Context;
+use crate::ids::ClientId;
+use crate::node_state::Node;
+
+/// Maximum number of operations that are generated in order to find an update.
+const MAX_DRAWS: usize = 100;
+
+impl Clients<'_> {
+    /// Starts a pass of final reads.
+    pub(crate) fn start_final_pass(&mut self) {
+        self.unanswered_final_ops = 0;
+    }
+
+    /// Returns whether every final read of this pass got a response, unless its node is dead.
+    pub(crate) fn is_final_pass_answered(&self) -> bool {
+        self.unanswered_final_ops == 0
+    }
+
+    /// Invokes a client's operation of this pass and round. Returns false if it has none: its node
+    /// is left broken, or it is dead after the first pass or after a disk fault.
+    pub(crate) fn invoke_final(
+        &mut self,
+        cx: &mut Context<'_>,
+        nodes: &[Node],
+        client: ClientId,
+        pass: u32,
+        round: u32,
+    ) -> bool {
+        let state = &mut self.all[client.0];
+        // An adapter stays with its node, and the layout has put the first ones in this order.
+        if state.adapter.is_none()
+            && let Some(&node) = cx.plan.layout.workload_nodes.get(client.0)
+        {
+            state.node = node;
+        }
+
+        let node = &nodes[state.node];
+        let is_given_up = node.is_dead() && (pass > 0 || cx.disk_damage().is_corrupted(&node.id));
+        if is_given_up || cx.plan.is_left_broken(state.node) {
+            return false;
+        }
+
+        let Some(op) = self.next_final_op(cx, client, pass, round) else {
+            return false;
+        };
+        self.invoke(cx, nodes, client, op, true);
+        true
+    }
+
+    /// With `liveness`, each pass starts with a round of updates, because a cluster may be able to
+    /// serve reads and still never commit again. Replicas that must converge get only one round.
+    fn next_final_op(
+        &mut self,
+        cx: &Context<'_>,
+        client: ClientId,
+        pass: u32,
+        round: u32,
+    ) -> Option<GeneratedOp> {
+        let context = self.generator_context(cx, client);
+        let has_updates =
+            cx.plan.options.liveness.is_some() && !self.workload.converges_without_reads();
+        if has_updates && round == 0 {
+            return self.draw_update(cx, client);
+        }
+
+        let read_round = if has_updates { round - 1 } else { round };
+        self.generator.next_final_op(pass, read_round, context)
+    }
+
+    /// Invokes one more update on each node.
+    pub(crate) fn invoke_updates(&mut self, cx: &mut Context<'_>, nodes: &[Node]) {
+        for client in self.ids() {
+            if let Some(op) = self.draw_nonzero_update(cx, client) {
+                self.invoke(cx, nodes, client, op, true);
+            }
+        }
+    }
+
+    /// Returns an update whose value is not 0, which would leave a counter nothing to replicate.
+    fn draw_nonzero_update(&mut self, cx: &Context<'_>, client: ClientId) -> Option<GeneratedOp> {
+        for _ in 0..MAX_DRAWS {
+            let op = self.draw_update(cx, client)?;
+            if op.value != 0 {
+                return Some(op);
+            }
+        }
+        None
+    }
+
+    /// Returns an update, if the client is one of those that do the final reads.
+    fn draw_update(&mut self, cx: &Context<'_>, client: ClientId) -> Option<GeneratedOp> {
+        if client.0 >= cx.plan.layout.workload_nodes.len() {
+            return None;
+        }
+
+        self.follow_fork(cx);
+        let context = self.generator_context(cx, client);
+        let required = self.workload.required_functions();
+        let random = &mut self.all[client.0].random.ops;
+
+        for _ in 0..MAX_DRAWS {
+            let Some(op) = self.generator.next(context, random) else {
+                continue;
+            };
+            if !op.is_read_only && required.iter().any(|function| function.f == op.f) {
+                return Some(op);
+            }
+        }
+        None
+    }
+}

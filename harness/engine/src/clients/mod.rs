@@ -1,0 +1,421 @@
+//! Simulated clients. Each has at most one pending request, which it writes to the stdin of its
+//! node or adapter, or sends to a server over HTTP.
+//!
+//! - `requests`: sends an operation, repeats it, and gives up on it.
+//! - `responses`: interprets the response, and starts a lease.
+//! - `field_encoding`: warns about the way in which a response is encoded.
+//! - `http`: the differences of the HTTP transport.
+//! - `scripted`: the operations of a scenario's `[[request]]` tables.
+//! - `final_ops`: the operations of the final phase.
+
+mod field_encoding;
+mod final_ops;
+mod http;
+mod requests;
+mod responses;
+mod scripted;
+
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
+
+use checker::history::Invocation;
+use hardware::socket::ConnectionId;
+use workloads::random::{RandomStream, Seed};
+use workloads::scenario::{ClientSpec, Role, Scenario, ScriptedRequest};
+use workloads::timeline::has_server_response;
+use workloads::{
+    ClientContext, Event, GeneratedOp, Generator, OpOutcome, OpRecorder, RunSetup, Workload,
+};
+
+use super::context::{Context, ForkWatch};
+use super::ids::ClientId;
+use super::node_state::Node;
+use super::phases::Phase;
+use super::recorder::Message;
+use super::{TimeNs, Timer};
+use crate::plan::Plan;
+
+/// Something that the engine must do for a client.
+#[derive(Debug)]
+pub(super) enum ClientAction {
+    /// Deliver a request to the stdin of this process.
+    Send(usize, Message),
+    /// Open a connection to this server, and call [`Clients::on_connection_opened`].
+    Connect(ClientId, usize),
+    /// Reset the connection of an abandoned request.
+    Disconnect(ConnectionId),
+    /// Take note of the way in which an operation through an adapter has ended.
+    AdapterResult(ClientId, AdapterResult),
+}
+
+/// The end of an operation, as far as it tells whether the client's adapter works.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum AdapterResult {
+    /// The server responded.
+    Served,
+    /// The adapter responded with an error of its own.
+    Error,
+    /// The operation ended without a response.
+    Abandoned,
+    /// The adapter did not respond in time. This follows `Abandoned`.
+    TimedOut,
+}
+
+/// All clients of a run, with the generator of their operations and their history.
+pub(super) struct Clients<'a> {
+    all: Vec<Client>,
+    workload: &'a Workload,
+    generator: Box<dyn Generator + 'a>,
+    /// The remaining requests of each client, if the scenario has a script.
+    scripts: Option<Vec<VecDeque<ScriptedRequest>>>,
+    history: OpRecorder,
+    /// Number of operations invoked.
+    op_count: u64,
+    /// Number of operations in the latest pass of final reads that got no response.
+    unanswered_final_ops: u64,
+    omitted_fields: field_encoding::OmittedFields,
+    fork: ForkWatch,
+    actions: VecDeque<ClientAction>,
+}
+
+/// A client that sends one operation at a time.
+struct Client {
+    name: Arc<str>,
+    /// The node of the current or the next operation.
+    node: usize,
+    /// The process that receives the requests instead of the node.
+    adapter: Option<usize>,
+    next_msg_id: u64,
+    pending: Option<PendingOp>,
+    /// The release operation to record when the client's lease expires. While this is set, the
+    /// client sends no requests.
+    lease_release: Option<GeneratedOp>,
+    /// The `msg_id`s of abandoned requests, which may still get a late response.
+    abandoned: BTreeSet<u64>,
+    next_op_ns: TimeNs,
+    timeout_armed: bool,
+    /// Number of main-phase operations generated for this client, including skipped ones.
+    generated_ops: u64,
+    random: ClientRandom,
+}
+
+/// The random streams of one client.
+struct ClientRandom {
+    pace: RandomStream,
+    ops: RandomStream,
+}
+
+struct PendingOp {
+    /// The `msg_id` of the request, or `None` until it is sent.
+    msg_id: Option<u64>,
+    /// The connection of an HTTP request.
+    connection: Option<ConnectionId>,
+    /// The message ID of the last response that asked the client to retry.
+    retry_response: Option<u64>,
+    deadline_ns: TimeNs,
+    op: GeneratedOp,
+    invocation: Invocation,
+}
+
+impl PendingOp {
+    /// Returns whether no response has asked the client to retry.
+    fn is_first_attempt(&self) -> bool {
+        self.retry_response.is_none()
+    }
+}
+
+impl ClientRandom {
+    fn new(seed: Seed, slot: usize) -> Self {
+        Self {
+            pace: seed.stream(&format!("process/{slot}/pace")),
+            ops: seed.stream(&format!("process/{slot}/ops")),
+        }
+    }
+}
+
+impl Client {
+    fn new(plan: &Plan, slot: usize, spec: &ClientSpec) -> Self {
+        Self {
+            name: spec.name.as_str().into(),
+            node: spec.nodes[0],
+            adapter: plan.layout.adapter(slot),
+            next_msg_id: 1,
+            pending: None,
+            lease_release: None,
+            abandoned: BTreeSet::new(),
+            next_op_ns: 0,
+            timeout_armed: false,
+            generated_ops: 0,
+            random: ClientRandom::new(plan.seed, slot),
+        }
+    }
+
+    fn is_idle(&self) -> bool {
+        self.pending.is_none() && self.lease_release.is_none()
+    }
+
+    /// Returns the process that receives the client's requests.
+    fn handler(&self) -> usize {
+        self.adapter.unwrap_or(self.node)
+    }
+}
+
+impl<'a> Clients<'a> {
+    pub(super) fn new(plan: &Plan, scenario: &'a Scenario) -> Self {
+        let workload = &scenario.workload;
+        let scripts = scenario.script(&plan.layout, &plan.options, plan.seed);
+        let mut generator = workload.generator(&RunSetup {
+            options: &plan.options,
+            node_ids: &plan.layout.workload_node_ids(),
+        });
+        let mut all = Vec::new();
+        for (slot, spec) in plan.layout.clients.iter().enumerate() {
+            if let Some(share) = spec.reads {
+                generator.set_read_share(slot, share);
+            }
+            all.push(Client::new(plan, slot, spec));
+        }
+
+        Self {
+            history: OpRecorder::new(all.len()),
+            all,
+            workload,
+            generator,
+            scripts: scenario
+                .is_scripted()
+                .then(|| scripts.expect("the plan has been validated")),
+            op_count: 0,
+            unanswered_final_ops: 0,
+            omitted_fields: field_encoding::OmittedFields::default(),
+            fork: ForkWatch::default(),
+            actions: VecDeque::new(),
+        }
+    }
+
+    /// Removes and returns the oldest action that has not been carried out.
+    pub(super) fn next_action(&mut self) -> Option<ClientAction> {
+        self.actions.pop_front()
+    }
+
+    pub(super) fn ids(&self) -> impl Iterator<Item = ClientId> + use<> {
+        (0..self.all.len()).map(ClientId)
+    }
+
+    /// Returns the name of a client in the journal, if the run has that client.
+    pub(super) fn name(&self, client: ClientId) -> Option<&Arc<str>> {
+        self.all.get(client.0).map(|state| &state.name)
+    }
+
+    /// Returns the generator, which also knows the `init` fields and setup requests of each node.
+    pub(super) fn generator(&self) -> &dyn Generator {
+        &*self.generator
+    }
+
+    pub(super) fn op_count(&self) -> u64 {
+        self.op_count
+    }
+
+    /// Returns whether a client has no pending operation and holds no lease.
+    pub(super) fn is_idle(&self, client: ClientId) -> bool {
+        self.all[client.0].is_idle()
+    }
+
+    pub(super) fn are_idle(&self) -> bool {
+        self.all.iter().all(Client::is_idle)
+    }
+
+    /// Returns the processes to which, or through which, clients have pending requests.
+    pub(super) fn awaited_processes(&self) -> impl Iterator<Item = usize> {
+        self.all
+            .iter()
+            .filter(|client| client.pending.is_some())
+            .flat_map(|client| std::iter::once(client.node).chain(client.adapter))
+    }
+
+    /// Schedules each client's first operation after a random delay.
+    pub(super) fn on_main_phase(&mut self, cx: &mut Context<'_>) {
+        if self.scripts.is_some() {
+            for client in self.ids() {
+                self.schedule_scripted_op(cx, client);
+            }
+            return;
+        }
+        if cx.plan.options.rate == 0.0 {
+            return;
+        }
+
+        for client in self.ids() {
+            let gap_ns = self.sample_interval_ns(cx, client) / 2;
+            self.all[client.0].next_op_ns = cx.now_ns + gap_ns;
+            self.schedule_op(cx, client);
+        }
+    }
+
+    fn follow_fork(&mut self, cx: &Context<'_>) {
+        if let Some(seed) = self.fork.poll(cx) {
+            for (slot, client) in self.all.iter_mut().enumerate() {
+                client.random = ClientRandom::new(seed, slot);
+            }
+        }
+    }
+
+    /// Samples the interval between two operations of a client: uniform in [0, 2 * mean).
+    fn sample_interval_ns(&mut self, cx: &Context<'_>, client: ClientId) -> TimeNs {
+        self.follow_fork(cx);
+        let mean_ns = self.all.len() as f64 / cx.plan.options.rate * 1e9;
+        (self.all[client.0].random.pace.next_f64() * 2.0 * mean_ns) as TimeNs
+    }
+
+    /// Returns whether a client can invoke an operation of the main phase now.
+    pub(super) fn can_invoke(&self, cx: &Context<'_>, client: ClientId) -> bool {
+        let Phase::Main { end_ns } = cx.phase else {
+            return false;
+        };
+        // The main phase lasts longer while a task or a script is running.
+        let has_time_left = cx.now_ns <= end_ns || self.scripts.is_some();
+        has_time_left && self.is_idle(client)
+    }
+
+    /// Generates and invokes a client's next main-phase operation. One that the plan skips still
+    /// uses its time slot, so the other operations keep their timing.
+    pub(super) fn invoke_next(&mut self, cx: &mut Context<'_>, nodes: &[Node], client: ClientId) {
+        if self.scripts.is_some() {
+            self.invoke_scripted_op(cx, nodes, client);
+            return;
+        }
+
+        let targets = &cx.plan.layout.clients[client.0].nodes;
+        let op_number = self.all[client.0].generated_ops;
+        self.all[client.0].node = targets[op_number as usize % targets.len()];
+        let context = self.generator_context(cx, client);
+
+        let gap_ns = self.sample_interval_ns(cx, client);
+        let state = &mut self.all[client.0];
+        // A client that has fallen behind does not catch up, which would cause a burst.
+        state.next_op_ns = cx.now_ns.max(state.next_op_ns + gap_ns);
+
+        let Some(op) = self.generator.next(context, &mut state.random.ops) else {
+            self.schedule_next_op(cx, nodes, client);
+            return;
+        };
+        state.generated_ops += 1;
+        if cx.plan.omitted_ops.contains(client.0, op_number) {
+            self.schedule_next_op(cx, nodes, client);
+        } else {
+            self.invoke(cx, nodes, client, op, false);
+        }
+    }
+
+    fn generator_context(&self, cx: &Context<'_>, client: ClientId) -> ClientContext {
+        let position = cx.plan.layout.workload_position(self.all[client.0].node);
+        ClientContext {
+            slot: client.0,
+            node: position.expect("a client uses only the nodes of the workload"),
+            nodes_communicate: cx.messages.between_nodes > 0,
+        }
+    }
+
+    fn schedule_next_op(&self, cx: &mut Context<'_>, nodes: &[Node], client: ClientId) {
+        if self.scripts.is_some() {
+            self.schedule_scripted_op(cx, client);
+            return;
+        }
+        let holds_lease = self.all[client.0].lease_release.is_some();
+        if !cx.is_main_phase() || holds_lease {
+            return;
+        }
+
+        let targets = &cx.plan.layout.clients[client.0].nodes;
+        let are_targets_dead = targets
+            .iter()
+            .all(|&target| nodes[target].role == Role::Node && nodes[target].is_dead());
+        if !are_targets_dead {
+            self.schedule_op(cx, client);
+        }
+    }
+
+    /// Sets the timer for a client's next operation. If the run explores schedules, it moves up to
+    /// the preceding burst, so that handlers overlap. Half of the clients take part in an average
+    /// burst.
+    fn schedule_op(&self, cx: &mut Context<'_>, client: ClientId) {
+        let options = &cx.plan.options;
+        let mut at_ns = self.all[client.0].next_op_ns;
+        if options.explore.is_some()
+            && let Some(start_ns) = cx.milestones.main_phase_ns
+        {
+            let period_ns = (self.all.len() as f64 / options.rate * 1e9 / 2.0) as TimeNs;
+            at_ns -= (at_ns - start_ns) % period_ns.max(1);
+        }
+        cx.timers
+            .schedule(at_ns.max(cx.now_ns), Timer::Client(client));
+    }
+
+    /// Assigns an operation its history index and builds its invocation.
+    fn new_invocation(
+        &mut self,
+        cx: &Context<'_>,
+        client: ClientId,
+        op: &GeneratedOp,
+        is_final: bool,
+    ) -> Invocation {
+        debug_assert!(self.is_idle(client), "{client:?} has two operations");
+        self.op_count += 1;
+        let (index, process) = self.history.invoke(client.0);
+        Invocation {
+            index,
+            time_ns: cx.now_ns,
+            process,
+            f: op.f.to_string(),
+            key: op.key.clone(),
+            value: op.value.clone(),
+            node: cx.plan.layout.ids[self.all[client.0].node].clone(),
+            message: None,
+            is_final,
+        }
+    }
+
+    /// Records the completion of an operation by the message `response`, and schedules the next.
+    fn complete(
+        &mut self,
+        cx: &mut Context<'_>,
+        nodes: &[Node],
+        client: ClientId,
+        invocation: Invocation,
+        outcome: OpOutcome,
+        response: Option<u64>,
+    ) {
+        let state = &self.all[client.0];
+        debug_assert!(state.pending.is_none(), "a completed request is pending");
+        debug_assert!(
+            invocation.time_ns <= cx.now_ns,
+            "completion before invocation"
+        );
+
+        let op = self
+            .history
+            .complete(client.0, invocation, outcome, response, cx.now_ns);
+        let is_answered = match state.adapter {
+            Some(_) => has_server_response(&op),
+            None => op.has_non_transient_response(),
+        };
+        if op.invocation.is_final && !is_answered && !nodes[state.node].is_dead() {
+            self.unanswered_final_ops += 1;
+        }
+        if state.adapter.is_some() {
+            let result = if is_answered {
+                AdapterResult::Served
+            } else if response.is_some() {
+                AdapterResult::Error
+            } else {
+                AdapterResult::Abandoned
+            };
+            self.actions
+                .push_back(ClientAction::AdapterResult(client, result));
+        }
+        cx.emit(Event::Complete(Box::new(op)));
+        self.schedule_next_op(cx, nodes, client);
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,85 @@
+//! Times random faults by the traffic of a user's tests.
+//!
+//! A test may take a millisecond or a minute, so a fault at a drawn time would usually miss it.
+//! Each fault waits for a packet instead, which also puts it between two steps of a request. The
+//! packets are on a logarithmic scale, so that tests of any length get faults in every part.
+
+use super::events::sample_reaction_ns;
+use super::{Plan, PlannedFault, Trigger};
+
+/// The scale is nearly linear for this many packets.
+const LINEAR_PACKETS: f64 = 3.0;
+/// The packet that stands for `time_limit`.
+const MAX_PACKETS: f64 = 30_000.0;
+
+impl Plan {
+    /// Makes the drawn `faults` wait for packets, if the only clients are tests.
+    pub(super) fn overlap_tests(&self, faults: &mut [PlannedFault]) {
+        if !self.layout.is_driven_by_tests() {
+            return;
+        }
+
+        let mut random = self.seed.stream("faults/packets");
+        let mut awaits_event = false;
+        for fault in faults {
+            // The event may not depend on any traffic.
+            if fault.aim.event.is_some() && !awaits_event {
+                awaits_event = true;
+                fault.end_ns -= fault.begin_ns;
+                fault.begin_ns = 0;
+                continue;
+            }
+
+            let fraction = fault.begin_ns as f64 / 1e9 / self.options.time_limit;
+            let growth = (MAX_PACKETS / LINEAR_PACKETS).powf(fraction);
+            let number = 1 + (LINEAR_PACKETS * (growth - 1.0)) as u64;
+            fault.trigger = Trigger::Packet {
+                number,
+                reaction_ns: sample_reaction_ns(&mut random),
+                needs_fork: false,
+            };
+        }
+    }
+
+    /// Returns whether random faults last for their whole `nemesis_duration`, even beyond the
+    /// tests.
+    pub(crate) fn waits_out_faults(&self) -> bool {
+        self.options.nemesis_duration.is_some() && self.layout.is_driven_by_tests()
+    }
+
+    /// Returns the time in which a process must become ready, or a task must exit. A test also gets
+    /// the time for which faults may block it, and as much again for its exponential backoff.
+    pub fn timeout_ms(&self, process: usize) -> u64 {
+        let timeout_ms = self.layout.processes[process].timeout_ms;
+        if !self.layout.is_test(process) {
+            return timeout_ms;
+        }
+
+        let blocked_ms: u64 = self.faults.iter().map(PlannedFault::duration_ms).sum();
+        timeout_ms + 2 * blocked_ms
+    }
+
+    /// Returns the faults that wait for a packet, for use after the fork of another plan.
+    pub(super) fn packet_faults_after_fork(&self) -> Vec<PlannedFault> {
+        let mut faults = Vec::new();
+        for fault in &self.faults {
+            if let Trigger::Packet {
+                number,
+                reaction_ns,
+                ..
+            } = fault.trigger
+            {
+                let trigger = Trigger::Packet {
+                    number,
+                    reaction_ns,
+                    needs_fork: true,
+                };
+                faults.push(PlannedFault {
+                    trigger,
+                    ..fault.clone()
+                });
+            }
+        }
+        faults
+    }
+}
