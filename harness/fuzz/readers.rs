@@ -8,7 +8,7 @@ use std::path::Path;
 
 use engine::plan::Plan;
 use engine::{Engine, HostLimits, Input};
-use harness::diagnose::CrashInfo;
+use harness::program::diagnose::CrashInfo;
 use harness::run::recorded_run::RecordedRun;
 use results::outcome::CommandOutcome;
 use results::render::TestReport;

@@ -1,39 +1,31 @@
 //! The Splitbrain test harness, which runs node programs under injected faults.
 //!
-//! Each module imports only from those listed before it.
+//! Each module imports only from those listed after it.
 //!
-//! - `terminal`: escapes and prints everything that goes to stdout and stderr.
-//! - [`os`]: the operations on processes that differ between platforms.
-//! - `deadline`: announces the time limits of a worker to its parent.
-//! - [`program`]: the description of a program, and the checks before it starts.
-//! - `sandbox_policy`: the files, variables and resources that a program gets.
-//! - `fingerprint`: hashes the inputs of a result, to decide whether it can be reused.
-//! - [`diagnose`]: reads stack traces, assertions and the output of tests.
-//! - [`supervisor`]: supervises processes in real time.
-//! - `traced_process`: starts a process in virtual time.
-//! - [`prepare`]: finds and builds programs.
-//! - `custom_model`: runs the program that implements a custom model.
-//! - [`driver`]: connects the engine to nodes, in virtual time, in real time or in process.
-//! - [`run`]: one run, from its plan to its run directory and verdict.
-//! - [`explore`]: replay and shrinking of recorded runs.
-//! - [`batch`]: the executor, and grading, campaigns and searches on top of it.
-//! - `dashboard`: the web pages of `splitbrain serve`.
 //! - [`cli`]: the command-line interface.
+//! - `dashboard`: the web pages of `splitbrain serve`.
+//! - [`grade`]: runs a suite against a program or a class, and scores it.
+//! - `campaign`: runs a matrix of programs, options and seeds.
+//! - [`rerun`]: replays, shrinks, debugs and blames a recorded run.
+//! - `workers`: runs work in this process or in worker processes, and handles signals.
+//! - `error`: the error that ends a command.
+//! - [`run`]: one run, from its plan to its run directory and verdict.
+//! - [`driver`]: connects the engine to nodes, in virtual time, in real time or in process.
+//! - [`prepare`]: finds and builds programs.
+//! - [`supervisor`]: starts, watches and stops processes.
+//! - [`program`]: a program, with its files, its sandbox and the meaning of its output.
+//! - [`os`]: the terminal, and the operations on processes that differ between platforms.
 
-pub mod batch;
+mod campaign;
 pub mod cli;
-mod custom_model;
 mod dashboard;
-mod deadline;
-pub mod diagnose;
 pub mod driver;
-pub mod explore;
-mod fingerprint;
+mod error;
+pub mod grade;
 pub mod os;
 pub mod prepare;
 pub mod program;
+pub mod rerun;
 pub mod run;
-mod sandbox_policy;
 pub mod supervisor;
-mod terminal;
-mod traced_process;
+mod workers;

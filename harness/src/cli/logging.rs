@@ -4,7 +4,8 @@ use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
-use crate::terminal::{self, Stream};
+use crate::os::terminal;
+use crate::os::terminal::Stream;
 
 /// The environment variable that holds the log filter.
 const LOG_ENV_VAR: &str = "SPLITBRAIN_LOG";

@@ -1,6 +1,6 @@
 //! The command-line interface. Results go to stdout, and everything else goes to stderr.
 //!
-//! A command parses its arguments, calls [`crate::batch`] or a lower layer, and prints the result.
+//! A command parses its arguments, calls a lower layer, and prints the result.
 //!
 //! - `args`: declares the global flags and the full set of subcommands.
 //! - `commands`: one module for each subcommand, with its arguments.
@@ -28,9 +28,9 @@ use std::process::ExitCode;
 use clap::{ArgMatches, CommandFactory, FromArgMatches};
 use results::Exit;
 
-use crate::batch::error::{FatalError, catch_internal};
-use crate::fingerprint::record_output;
-use crate::terminal;
+use crate::error::{FatalError, catch_internal};
+use crate::os::terminal;
+use crate::program::fingerprint::record_output;
 use args::{Cli, Command};
 
 /// Parses the command line, runs the subcommand and returns its exit code.
@@ -97,7 +97,7 @@ fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), FatalE
         _ => false,
     };
     if has_many_runs {
-        let sandbox = crate::sandbox_policy::current_sandbox_info(false);
+        let sandbox = crate::program::sandbox_policy::current_sandbox_info(false);
         output.info(&format!("Sandbox: {sandbox}"));
     }
     Ok(())

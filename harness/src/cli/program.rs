@@ -4,9 +4,9 @@ use results::Exit;
 use sandbox::lookup;
 
 use super::FatalError;
-use crate::batch::executor::build_runtime;
 use crate::prepare::{BuildOptions, PrepareErrorKind, prepare_program};
 use crate::program::Program;
+use crate::workers::build_runtime;
 
 /// Returns a program that can be started, given an executable, a source file, a project directory
 /// or an archive. `exercise` is the name of the workload. Must be called outside a Tokio runtime.

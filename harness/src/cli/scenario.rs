@@ -10,9 +10,11 @@ use workloads::scenario::{BUILT_IN, built_in, escape_variables};
 use workloads::{Scenario, scenario_by_name, scenario_of, workload_names};
 
 use super::{FatalError, names, shipped_files, workload};
-use crate::batch::inputs::{self, Fact};
+use crate::prepare::scenario::check_packages;
 use crate::program::Program;
-use crate::run::{RunError, check_packages};
+use crate::run::RunError;
+use crate::workers::inputs;
+use crate::workers::inputs::Fact;
 
 /// Loads a built-in scenario or workload by name, or a scenario or workload file relative to
 /// `base`.
@@ -125,7 +127,7 @@ pub(crate) fn select_programs(
             FatalError::usage(error).with_hint("Use --bin PATH to specify the node program.")
         );
     }
-    check_packages(scenario).map_err(RunError::from)?;
+    check_packages(scenario).map_err(|error| RunError::Install(error.into()))?;
 
     if dir.is_none() && scenario.needs_project(program.is_some()) {
         let scenario_file = Path::new(".").join(base).join(name);

@@ -11,7 +11,7 @@ use walkdir::WalkDir;
 use workloads::Scenario;
 
 use super::FatalError;
-use crate::batch::inputs;
+use crate::workers::inputs;
 
 /// Maximum total size of the files of one scenario. Every run stores them.
 const MAX_BYTES: u64 = 1 << 20;

@@ -15,8 +15,8 @@ use workloads::random::Seed;
 use super::FatalError;
 use super::flags::format::Format;
 use super::output::{DETAIL_INDENT, Output};
-use crate::batch::store::{DEFAULT_STORE_DIR, now, result_dir};
-use crate::sandbox_policy::cache_dir;
+use crate::program::sandbox_policy::cache_dir;
+use crate::run::store::{DEFAULT_STORE_DIR, now, result_dir};
 
 /// The default of `list runs --limit`.
 const DEFAULT_LIST_LIMIT: u32 = 50;

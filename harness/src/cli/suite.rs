@@ -13,10 +13,12 @@ use workloads::{loader, workload_by_name, workload_names};
 
 use super::flags::strictness::Strictness;
 use super::{FatalError, scenario, workload};
-use crate::batch::grade::{GradeRequest, GradeTarget, SuiteSource};
-use crate::batch::inputs::{self, Fact};
+use crate::grade::{GradeRequest, GradeTarget, SuiteSource};
 use crate::program::Program;
-use crate::run::{ClockMode, ExecutionMode, grade_command};
+use crate::run::{ExecutionMode, grade_command};
+use crate::supervisor::ClockMode;
+use crate::workers::inputs;
+use crate::workers::inputs::Fact;
 
 /// Maximum nesting depth of suites.
 const MAX_DEPTH: usize = 4;
@@ -293,7 +295,7 @@ impl GradeTarget {
         };
 
         let path = dir.join(program);
-        if crate::sandbox_policy::is_within(&path, dir) {
+        if crate::program::sandbox_policy::is_within(&path, dir) {
             path
         } else {
             // Treat a symlink that leaves the directory as a missing program, with a path that

@@ -9,8 +9,9 @@ use workloads::{Workload, workload_by_name};
 
 use super::output::Output;
 use super::{FatalError, names};
-use crate::batch::inputs::{self, Fact};
-use crate::custom_model;
+use crate::prepare::custom_model;
+use crate::workers::inputs;
+use crate::workers::inputs::Fact;
 
 /// Finds a built-in workload by name, or loads a `.toml` workload file relative to `base`.
 pub(crate) fn find(

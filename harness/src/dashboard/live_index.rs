@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use results::store::{Index, IndexError};
 
-use crate::sandbox_policy::cache_dir;
+use crate::program::sandbox_policy::cache_dir;
 
 /// The time for which a request waits for a refresh. A small store is refreshed well within it.
 const MAX_WAIT: Duration = Duration::from_millis(300);

@@ -11,7 +11,7 @@ use workloads::Event;
 use workloads::event::{ExitStatus, OutputTail, SelfReport};
 
 use super::spec::RunFiles;
-use crate::diagnose::{
+use crate::program::diagnose::{
     assertions, find_empty_test_run, parse_test_record, parse_tests, summarize_exit,
 };
 use crate::supervisor::StderrLog;

@@ -6,9 +6,8 @@
 //!   takes milliseconds and is deterministic.
 //! - [`real_time`]: runs real processes in real time, and proxies the TCP links between them.
 //! - `virtual_time`: runs real processes under a virtual clock.
-//! - [`cancellation`], `stop_handle`: stop a run early, on request or at a resource limit.
+//! - `stop_handle`: stops a run early, on request or at a resource limit.
 
-pub mod cancellation;
 mod executor;
 pub mod in_process;
 pub mod real_time;

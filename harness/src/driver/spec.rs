@@ -12,9 +12,10 @@ use workloads::event::ExitStatus;
 use workloads::scenario::{ProcessSpec, Role};
 use workloads::suite::transcript::Case;
 
-use crate::custom_model;
-use crate::diagnose::assertions::{self, AssertionFile};
+use crate::prepare::custom_model;
 use crate::program::Program;
+use crate::program::diagnose::assertions;
+use crate::program::diagnose::assertions::AssertionFile;
 use crate::supervisor::{NodeLimits, StderrLog};
 
 /// Maximum size of a file that a scenario checks.

@@ -1,7 +1,7 @@
 //! Cancellation of a run in progress.
 
-use crate::diagnose::StopReason;
-use crate::driver::cancellation::Cancellation;
+use crate::program::diagnose::StopReason;
+use crate::supervisor::cancellation::Cancellation;
 
 /// A handle through which a driver waits for a stop request and records its reason.
 pub(crate) struct StopHandle<'a> {

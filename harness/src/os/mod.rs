@@ -4,8 +4,13 @@
 //! The `portable` feature selects the portable backend on Linux too, so that it can be tested
 //! there. Code elsewhere that reads `/proc` only for diagnostics does so directly, and works
 //! without it.
+//!
+//! - `terminal`: escapes and prints everything that goes to stdout and stderr.
+//! - `deadline`: announces the time limits of a worker to its parent.
 
 mod child;
+pub(crate) mod deadline;
+pub(crate) mod terminal;
 
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};

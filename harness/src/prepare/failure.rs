@@ -5,7 +5,7 @@ use workloads::event::{ResourceLimit, is_compiler_error};
 
 use super::build::{CommandError, CommandFailure, find_excuse};
 use super::error::{PrepareError, PrepareErrorKind};
-use crate::diagnose::StopReason;
+use crate::program::diagnose::StopReason;
 
 /// Number of lines of compiler output that an error keeps.
 const MAX_OUTPUT_LINES: usize = 20;

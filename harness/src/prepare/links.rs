@@ -5,7 +5,7 @@ use std::path::Path;
 use sandbox::lookup;
 
 use super::error::{PrepareError, PrepareErrorKind};
-use crate::sandbox_policy::{find_outward_link, is_within, submission_root};
+use crate::program::sandbox_policy::{find_outward_link, is_within, submission_root};
 
 /// The part of a path that a submission controls. The copy of a submission always counts.
 #[derive(Clone, Copy)]

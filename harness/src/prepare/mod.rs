@@ -15,6 +15,8 @@
 //! - `race_detector`: the second build that an exploring run uses.
 //! - `links`: refuses paths that lead out of a submission.
 //! - `copy`: makes the exact copies in which the programs of a scenario work.
+//! - [`scenario`]: builds and installs the programs of a scenario.
+//! - `custom_model`: builds and runs the program that implements a custom model.
 //!
 //! File names and contents are untrusted. They reach a command line only as
 //! [`DerivedArgs`](crate::program::DerivedArgs), which grant no access.
@@ -23,6 +25,7 @@ mod archive;
 pub(crate) mod build;
 mod candidates;
 mod copy;
+pub(crate) mod custom_model;
 mod entry_point;
 mod error;
 mod export;
@@ -38,6 +41,7 @@ mod python;
 mod race_detector;
 mod recipe;
 mod related_files;
+pub mod scenario;
 mod stage;
 #[cfg(test)]
 mod tests;
@@ -46,9 +50,11 @@ mod workspace;
 
 use std::path::{Path, PathBuf};
 
-use crate::fingerprint::Fingerprint;
+use sandbox::lookup;
+
+use crate::program::fingerprint::Fingerprint;
+use crate::program::sandbox_policy::{is_shared, submission_root};
 use crate::program::{Program, join_entry, split_entry};
-use crate::sandbox_policy::{is_shared, submission_root};
 pub use archive::is_archive;
 pub use candidates::Candidates;
 pub(crate) use copy::{copy_tree, copy_tree_with_links};
@@ -64,7 +70,6 @@ pub use project_file::{PROJECT_FILE, ProjectFile};
 pub(crate) use race_detector::with_race_detector;
 pub(crate) use recipe::OUTPUT_DIR;
 pub use recipe::Recipe;
-use sandbox::lookup;
 pub(crate) use upload::compiled_sources;
 pub use upload::{Upload, decode_name};
 pub use workspace::Workspace;

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::is_archive;
 use super::pattern::{PathPattern, PatternError};
-use crate::fingerprint::Fingerprint;
+use crate::program::fingerprint::Fingerprint;
 use crate::program::{Grant, Program, has_placeholder};
 
 /// Default of `--build-limit`. A Rust program with Tokio needs about 100 s.

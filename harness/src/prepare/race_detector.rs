@@ -2,7 +2,7 @@
 
 use super::{BuildOptions, PrepareError, Upload, build};
 use crate::program::Program;
-use crate::sandbox_policy::{has_dynamic_symbol, has_shadow_memory};
+use crate::program::sandbox_policy::{has_dynamic_symbol, has_shadow_memory};
 
 /// ThreadSanitizer's other findings, such as a leaked thread, also occur in correct programs.
 const TSAN_OPTIONS: &str = "detect_deadlocks=0 report_thread_leaks=0 report_signal_unsafe=0 \

@@ -8,7 +8,7 @@ use walkdir::{DirEntry, WalkDir};
 use super::language::{Language, has_extension};
 use super::project::{java_package, read_source};
 use super::upload::{MAX_ENTRIES, Upload, decode_name, is_clutter};
-use crate::sandbox_policy::{is_shared, submission_root};
+use crate::program::sandbox_policy::{is_shared, submission_root};
 
 /// Returns the files that are needed to build or run the source file at the absolute path `file`,
 /// and its path among them.

@@ -13,7 +13,7 @@ use walkdir::{DirEntry, WalkDir};
 
 use super::is_archive;
 use super::language::{Language, has_extension};
-use crate::fingerprint::{Fingerprint, Selection};
+use crate::program::fingerprint::{Fingerprint, Selection};
 
 /// Maximum total size of a submission's files, after unpacking.
 pub(super) const MAX_BYTES: u64 = 512 << 20;

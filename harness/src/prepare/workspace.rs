@@ -22,10 +22,10 @@ use super::project_file::ProjectFile;
 use super::recipe::{BuildStep, OUTPUT_DIR, Recipe, SCRATCH_DIR, output_dir};
 use super::stage::Stager;
 use super::upload::{MAX_BYTES, MAX_ENTRIES, Upload, walk};
-use crate::diagnose::StopReason;
-use crate::fingerprint::{Fingerprint, ReadBudget, hash_file};
+use crate::program::diagnose::StopReason;
+use crate::program::fingerprint::{Fingerprint, ReadBudget, hash_file};
+use crate::program::sandbox_policy::{SUBMISSION_MARKER_EXTENSION, builds_offline, format_flags};
 use crate::program::{Program, RaceBuild, join_entry};
-use crate::sandbox_policy::{SUBMISSION_MARKER_EXTENSION, builds_offline, format_flags};
 
 /// Maximum number of archives inside each other.
 const MAX_NESTED_ARCHIVES: usize = 3;

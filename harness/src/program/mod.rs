@@ -4,13 +4,20 @@
 //! - `environment`, `shims`: the variables by which programs are found.
 //! - `file_head`, `executable`, `shebang`, `language`: recognize the kind of a program.
 //! - `preflight`, `start_error`: explain why a program cannot be started.
+//! - `sandbox_policy`: the files, variables and resources that a program gets.
+//! - `fingerprint`: hashes the inputs of a result, to decide whether it can be reused.
+//! - [`diagnose`]: reads stack traces, assertions and the output of tests.
 
+pub mod diagnose;
 pub(crate) mod environment;
 mod executable;
 mod file_head;
+pub(crate) mod files;
+pub(crate) mod fingerprint;
 mod grant;
 mod language;
 mod preflight;
+pub(crate) mod sandbox_policy;
 mod shebang;
 mod shims;
 mod start_error;

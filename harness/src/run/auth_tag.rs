@@ -10,7 +10,7 @@ use std::sync::OnceLock;
 use engine::plan::Plan;
 use results::document::EnvironmentDocument;
 
-use crate::sandbox_policy::state_dir;
+use crate::program::sandbox_policy::state_dir;
 
 /// The secret from which the tags of a user are computed.
 pub(crate) type SecretKey = [u8; blake3::KEY_LEN];

@@ -3,12 +3,13 @@
 use engine::plan::Plan;
 use workloads::Scenario;
 
-use super::cluster::{NOMINAL_DURATION_S, Preparation};
-use super::{ClockMode, RunError, nominal_duration_s};
-use crate::diagnose::StopReason;
-use crate::driver::cancellation::Cancellation;
+use super::{RunError, nominal_duration_s};
+use crate::prepare::scenario::{NOMINAL_DURATION_S, Preparation};
 use crate::prepare::with_race_detector;
 use crate::program::Program;
+use crate::program::diagnose::StopReason;
+use crate::supervisor::ClockMode;
+use crate::supervisor::cancellation::Cancellation;
 
 const NO_DETECTOR: &str = "the race detector was not used";
 

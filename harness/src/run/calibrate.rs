@@ -1,16 +1,16 @@
 //! Runs a program to measure its timing, or to find the events at which faults can be aimed.
 
 use results::VerdictDocument;
-use workloads::RunOptions;
 use workloads::campaign::{Calibrator, Profile, Timing};
 use workloads::event::{Event, NodeEventKind};
 use workloads::random::Seed;
-use workloads::resolve_scenario;
+use workloads::{RunOptions, resolve_scenario};
 
-use super::{ClockMode, RunError, RunLocation, RunRequest, run, run_with_probes};
-use crate::driver::cancellation::Cancellation;
+use super::{RunError, RunLocation, RunRequest, run, run_with_probes};
 use crate::driver::virtual_time::Probes;
 use crate::program::Program;
+use crate::supervisor::ClockMode;
+use crate::supervisor::cancellation::Cancellation;
 
 /// The cluster sizes that are tried, in order. A measurement needs a leader with two followers,
 /// which a cluster of three lacks while it has removed a member.

@@ -57,7 +57,7 @@ pub(super) fn apply(
         }
     }
 
-    if run.mode == TimeMode::Real && crate::sandbox_policy::active_layers().is_some() {
+    if run.mode == TimeMode::Real && crate::program::sandbox_policy::active_layers().is_some() {
         for (signs, refusal) in SANDBOX_ERRORS {
             if has_any(signs) {
                 refusals.push(refusal.to_owned());

@@ -4,16 +4,15 @@ use std::collections::BTreeMap;
 
 use checker::formatting::format_truncated_list;
 use checker::report::{CheckCategory, CheckResult};
-use clap::ValueEnum;
 use engine::plan::Plan;
 use jiff::Timestamp;
 use results::document::{DeterminismLevel, TimeMode};
-use serde::{Deserialize, Serialize};
 use vtime::{Impact, Settings, World};
 use workloads::Scenario;
 use workloads::options::StartDate;
 
 use super::RunError;
+use crate::supervisor::ClockMode;
 
 /// The warning for a cluster in real time.
 const WEAK_ISOLATION: &str = "isolation is weaker in real time, because the programs can use this \
@@ -24,29 +23,6 @@ pub(super) const SIMULATION_CHECK_NAME: &str = "simulation";
 
 /// Maximum number of nodes that a diagnostic names.
 const MAX_LISTED_NODES: usize = 3;
-
-/// The requested clock for a run.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum, Serialize, Deserialize)]
-pub enum ClockMode {
-    /// Virtual time if this machine supports it, and real time otherwise.
-    #[default]
-    Auto,
-    /// Simulated clock: deterministic, skips idle time. The run fails if it is not supported.
-    Virtual,
-    /// The system clock.
-    Real,
-}
-
-impl ClockMode {
-    /// Returns whether runs on this machine use virtual time. With `Auto`, this starts a probe.
-    pub(crate) fn is_virtual(self) -> bool {
-        match self {
-            Self::Auto => vtime::probe().is_ok(),
-            Self::Virtual => true,
-            Self::Real => false,
-        }
-    }
-}
 
 /// The clock that a run actually uses.
 pub(super) enum SelectedClock {

@@ -8,8 +8,7 @@ use results::run_dir::{SCENARIO_FILE, WORKLOAD_FILE};
 use workloads::random::Seed;
 use workloads::{RunOptions, resolve_scenario};
 
-use crate::program::Program;
-use crate::sandbox_policy;
+use crate::program::{Program, sandbox_policy};
 
 /// The execution mode of `test` or `grade`. Rerun commands include it because it can change the
 /// verdict.

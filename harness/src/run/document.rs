@@ -16,9 +16,9 @@ use workloads::event::ExitStatus;
 use super::clock::Reproducibility;
 use super::command::{ExecutionMode, replay_command, test_command};
 use super::{caveats, setup};
-use crate::diagnose::StopReason;
 use crate::driver;
 use crate::program::Program;
+use crate::program::diagnose::StopReason;
 
 /// The results of a finished run, from which its verdict document is built.
 pub(super) struct FinishedRun {
@@ -79,7 +79,7 @@ pub(super) fn write_verdict(
         level: run.reproducibility.level,
         level_reasons: run.reproducibility.level_reasons,
         warnings: [run.warnings, run.reproducibility.warnings].concat(),
-        confinement: crate::sandbox_policy::current_sandbox_info(has_network),
+        confinement: crate::program::sandbox_policy::current_sandbox_info(has_network),
         replayable,
         replay: if replayable {
             replay_command(directory.path())

@@ -13,9 +13,10 @@ use workloads::scenario::Layout;
 
 use super::BoxFuture;
 use super::clock::{Reproducibility, SelectedClock};
-use crate::diagnose::StopReason;
 use crate::driver::real_time::Proxy;
 use crate::driver::{NodeReport, RunSpec, StopHandle, WorkDirs, real_time, virtual_time};
+use crate::prepare::scenario::Machine;
+use crate::program::diagnose::StopReason;
 use crate::supervisor::kill_strays;
 
 /// The machine that the programs of a run see.
@@ -42,33 +43,6 @@ impl Host {
             SelectedClock::Real(reason) => {
                 let proxy = Proxy::open(&plan.layout).await?;
                 Ok(Self::Real(reason, Some(Box::new(proxy))))
-            }
-        }
-    }
-
-    /// Returns the working directory of a host, if it is outside the run directory.
-    pub(super) fn work_dir(&self, host: usize) -> Option<&Path> {
-        match self {
-            Self::Virtual(_, work_dirs) => Some(work_dirs.directory(host)),
-            Self::Real(..) => None,
-        }
-    }
-
-    /// Returns the ports on which a process must listen.
-    pub(super) fn ports(&self, layout: &Layout, node: usize) -> Vec<u16> {
-        match self {
-            Self::Real(_, Some(proxy)) => proxy.ports(node),
-            _ => layout.processes[node].ports.clone(),
-        }
-    }
-
-    /// Returns the address at which a process reaches `peer`.
-    pub(super) fn address(&self, layout: &Layout, node: usize, peer: usize) -> SocketAddr {
-        match self {
-            Self::Real(_, Some(proxy)) => proxy.address(node, peer),
-            _ => {
-                let port = layout.processes[peer].ports.first().copied().unwrap_or(0);
-                SocketAddr::from((layout.ipv4_address(peer), port))
             }
         }
     }
@@ -144,6 +118,32 @@ impl Host {
         match self {
             Self::Virtual(_, work_dirs) => work_dirs.persist(),
             Self::Real(..) => Ok(()),
+        }
+    }
+}
+
+impl Machine for Host {
+    fn work_dir(&self, host: usize) -> Option<&Path> {
+        match self {
+            Self::Virtual(_, work_dirs) => Some(work_dirs.directory(host)),
+            Self::Real(..) => None,
+        }
+    }
+
+    fn ports(&self, layout: &Layout, node: usize) -> Vec<u16> {
+        match self {
+            Self::Real(_, Some(proxy)) => proxy.ports(node),
+            _ => layout.processes[node].ports.clone(),
+        }
+    }
+
+    fn address(&self, layout: &Layout, node: usize, peer: usize) -> SocketAddr {
+        match self {
+            Self::Real(_, Some(proxy)) => proxy.address(node, peer),
+            _ => {
+                let port = layout.processes[peer].ports.first().copied().unwrap_or(0);
+                SocketAddr::from((layout.ipv4_address(peer), port))
+            }
         }
     }
 }

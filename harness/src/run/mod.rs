@@ -9,11 +9,11 @@
 //! - `auth_tag`: a keyed hash that shows that the current user has run a program
 //!   before.
 //! - `verify`: checks determinism with a second run.
-//! - `journal_diff`, `log_diff`, `diff_summary`, `describe`: compare runs and format their lines.
+//! - `diff`, `describe`: compare runs and format their lines.
 //! - `calibrate`: measures the timing of a program.
 //! - `host`: runs the driver for the selected clock.
 //! - `builds`: adds the race detector to the programs of an exploring run.
-//! - `cluster`: builds and copies the programs of a scenario.
+//! - `store`: the default directory of results.
 //! - [`transcript`]: runs a transcript and compares its output.
 
 pub(crate) mod auth_tag;
@@ -21,16 +21,13 @@ mod builds;
 mod calibrate;
 mod caveats;
 mod clock;
-mod cluster;
 mod command;
 pub(crate) mod describe;
-pub(crate) mod diff_summary;
+pub(crate) mod diff;
 mod document;
 pub mod environment;
 mod files;
 mod host;
-mod journal_diff;
-mod log_diff;
 pub(crate) mod plan_file;
 mod recheck;
 pub mod recorded_run;
@@ -38,6 +35,7 @@ pub mod report;
 mod reuse;
 mod setup;
 mod source_lines;
+pub(crate) mod store;
 pub mod transcript;
 mod verify;
 
@@ -56,25 +54,22 @@ use workloads::options::{StartDate, UnknownNameError};
 use workloads::random::Seed;
 use workloads::{Event, LoadError, RunOptions, resolve_scenario, resolve_workload};
 
-use crate::driver::cancellation::Cancellation;
 use crate::driver::virtual_time::Probes;
 use crate::driver::{RunSpec, StopHandle, in_process};
+use crate::prepare::scenario::{InstallError, LargeInputs, NOMINAL_DURATION_S, Preparation};
 use crate::program::{Program, program_argv};
-use crate::supervisor::NodeLimits;
+use crate::supervisor::cancellation::Cancellation;
+use crate::supervisor::{ClockMode, NodeLimits};
 use builds::Builds;
 pub(crate) use calibrate::profile;
 pub use calibrate::{CalibrationError, calibrate};
-pub use clock::ClockMode;
 use clock::select_clock;
-use cluster::Preparation;
-pub use cluster::{MissingPackages, check_packages};
-pub(crate) use cluster::{add_scenario, named_programs};
 pub use command::{ExecutionMode, grade_command, replay_command, test_command};
 pub use describe::DescribedLine;
+pub use diff::journal::{Comparison, Divergence, compare_runs};
+pub use diff::logs::Discrepancy;
+pub(crate) use diff::logs::log_paths;
 use host::Host;
-pub use journal_diff::{Comparison, Divergence, compare_runs};
-pub use log_diff::Discrepancy;
-pub(crate) use log_diff::log_paths;
 pub use recheck::recheck;
 pub(crate) use reuse::reuse_run;
 pub(crate) use verify::{CRASH_POINTS_CHECK_NAME, is_independent_of_events, with_check};
@@ -148,17 +143,9 @@ pub enum RunError {
     /// Virtual time was requested but is not available on this machine.
     #[error("{0}")]
     Clock(vtime::Error),
-    /// The programs of a scenario cannot be copied.
-    #[error("cannot copy the programs in {}: {source}", dir.display())]
-    Copy {
-        /// The directory of the programs.
-        dir: PathBuf,
-        /// The underlying I/O error.
-        source: std::io::Error,
-    },
-    /// A server or its driver is not installed.
+    /// The programs of a scenario cannot be installed.
     #[error(transparent)]
-    Packages(#[from] MissingPackages),
+    Install(#[from] InstallError),
     /// The node directories cannot be created.
     #[error("cannot create the node directories: {0}")]
     Nodes(#[from] std::io::Error),
@@ -226,7 +213,7 @@ pub(crate) fn run_with_probes<'a>(
 /// Returns the duration from which the limits of a run are computed.
 fn nominal_duration_s(plan: &Plan) -> f64 {
     if plan.layout.has_network {
-        plan.options.time_limit.max(cluster::NOMINAL_DURATION_S)
+        plan.options.time_limit.max(NOMINAL_DURATION_S)
     } else {
         plan.options.time_limit
     }
@@ -282,7 +269,7 @@ async fn execute(
     };
 
     let inputs = match build {
-        Some(build) => build.install(&mut spec, &host)?,
+        Some(build) => install(build, &mut spec, &host)?,
         None => Default::default(),
     };
 
@@ -322,6 +309,22 @@ async fn execute(
 
     files::complete_run_dir(&directory, &mut verdict, environment, host, &spec, program);
     Ok((verdict, milestones))
+}
+
+/// Installs the programs of a scenario on `host`, and enters them in `spec`.
+fn install(
+    build: Preparation<'_>,
+    spec: &mut RunSpec<'_>,
+    host: &Host,
+) -> Result<LargeInputs, InstallError> {
+    let installation = build.install(host, spec.nodes_dir)?;
+    if spec.plan.layout.has_network {
+        spec.programs = installation.programs;
+    }
+    spec.host_dirs = installation.host_dirs;
+    spec.upgrades = installation.upgrades;
+    spec.setup = installation.setup;
+    Ok(installation.inputs)
 }
 
 /// The reason why a run cannot be simulated in this process.

@@ -12,8 +12,8 @@ use workloads::event::RUN_FORMAT;
 use workloads::syntax::FileErrors;
 
 use super::auth_tag::{plan_tag, stored_plan_tag};
+use crate::program::sandbox_policy::{Trust, is_shared};
 use crate::program::{Program, split_entry};
-use crate::sandbox_policy::{Trust, is_shared};
 
 /// An error from opening a recorded run or a plan.
 #[derive(Debug, thiserror::Error)]

@@ -12,10 +12,10 @@ use workloads::{ModelLaunchError, ModelLauncher};
 use super::auth_tag::environment_tag;
 use super::plan_file;
 pub use super::plan_file::OpenRunError;
-use crate::custom_model;
+use crate::prepare::custom_model;
 use crate::program::environment::RecordedVariables;
+use crate::program::sandbox_policy::SandboxFactory;
 use crate::program::{Program, split_entry};
-use crate::sandbox_policy::SandboxFactory;
 
 /// A run that was loaded from its run directory.
 #[derive(Debug, Clone)]

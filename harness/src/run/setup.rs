@@ -11,14 +11,16 @@ use results::quote::shell_quote;
 use workloads::Scenario;
 use workloads::scenario::Variables;
 
-use super::cluster::package_versions;
+use crate::prepare::scenario::package_versions;
 
 /// Limit on the processes whose commands are listed.
 const MAX_COMMANDS: usize = 12;
 
 /// Adds the setup to a failed run. That of a graded run may be the teacher's secret.
 pub(super) fn describe(document: &mut VerdictDocument, plan: &Plan, scenario: &Scenario) {
-    if document.verdict != Verdict::Invalid || crate::sandbox_policy::Trust::current().is_graded() {
+    if document.verdict != Verdict::Invalid
+        || crate::program::sandbox_policy::Trust::current().is_graded()
+    {
         return;
     }
 

@@ -4,17 +4,15 @@ use std::path::Path;
 
 use checker::formatting::truncate;
 use results::VerdictDocument;
-use results::run_dir::PLAN_FILE;
 use results::untrusted::UntrustedDir;
-use sandbox::lookup;
-use walkdir::{DirEntry, WalkDir};
+use walkdir::WalkDir;
 
-use crate::sandbox_policy::Trust;
+use crate::program::files::is_skipped;
+use crate::program::sandbox_policy::Trust;
 
 const MAX_SEARCHED_ENTRIES: usize = 20_000;
 const MAX_SOURCE_BYTES: u64 = 1 << 20;
 const MAX_LINE_CHARS: usize = 200;
-const SKIPPED_DIRS: [&str; 5] = [".git", "runs", "node_modules", "site-packages", "target"];
 
 /// Starts the explanation of each failed test with its line from `project`. The files of a graded
 /// run may be the teacher's secret.
@@ -63,10 +61,4 @@ fn read_line(project: &Path, location: &str) -> Option<String> {
         .ok()?;
     let text = String::from_utf8_lossy(&bytes);
     Some(truncate(text.lines().nth(index)?.trim(), MAX_LINE_CHARS))
-}
-
-/// Returns whether an entry has packages or results, rather than the project's own code.
-pub(super) fn is_skipped(entry: &DirEntry) -> bool {
-    let is_run = entry.file_type().is_dir() && lookup::exists(entry.path().join(PLAN_FILE));
-    is_run || SKIPPED_DIRS.iter().any(|name| entry.file_name() == *name)
 }

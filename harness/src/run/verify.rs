@@ -10,11 +10,12 @@ use results::run_dir::remove_tree;
 use results::{RunDir, VerdictDocument};
 
 use super::clock::SIMULATION_CHECK_NAME;
-use super::diff_summary::format_summary;
-use super::{ClockMode, ExecutionMode, RunError, RunLocation, log_paths, run_plan, test_command};
-use crate::driver::cancellation::Cancellation;
+use super::diff::journal::{Comparison, compare_runs};
+use super::diff::summary::format_summary;
+use super::{ExecutionMode, RunError, RunLocation, log_paths, run_plan, test_command};
 use crate::program::Program;
-use crate::run::journal_diff::{Comparison, compare_runs};
+use crate::supervisor::ClockMode;
+use crate::supervisor::cancellation::Cancellation;
 
 /// The name of the check that compares a run with its second execution.
 const REPLAY_CHECK_NAME: &str = "replay";

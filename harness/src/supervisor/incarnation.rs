@@ -22,9 +22,9 @@ use super::process_tree::{ProcessTree, sweep_until_gone};
 use super::streams::{pump_stderr, pump_stdout};
 use super::task::task_output;
 use super::{SharedState, lock};
-use crate::diagnose::assertions;
 use crate::os::{MARKER_ENV_VAR, configure_pre_exec};
-use crate::sandbox_policy::{
+use crate::program::diagnose::assertions;
+use crate::program::sandbox_policy::{
     BUILD_DISK_FACTOR, disk_limit_bytes, exceeded_disk_limit, program_environment,
 };
 

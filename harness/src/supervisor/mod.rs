@@ -6,7 +6,12 @@
 //! It runs in a current-thread tokio runtime, and no call blocks on a node. Input goes through a
 //! bounded queue (`outbox`), and output is limited by credit-based flow control (`event`). The
 //! `process_tree` module finds and kills descendants.
+//!
+//! Builds and drivers also share `traced_process`, which starts a process in virtual time, and
+//! [`cancellation`], which stops them on request or at a limit.
 
+pub mod cancellation;
+mod clock_mode;
 mod event;
 mod incarnation;
 mod lifecycle;
@@ -21,6 +26,7 @@ mod streams;
 mod task;
 #[cfg(test)]
 pub(crate) mod tests;
+pub(crate) mod traced_process;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -33,7 +39,8 @@ use tokio::task::JoinHandle;
 
 use crate::os;
 use crate::program::Program;
-use crate::sandbox_policy::{SandboxFactory, discard_large_dir};
+use crate::program::sandbox_policy::{SandboxFactory, discard_large_dir};
+pub use clock_mode::ClockMode;
 use event::EventSender;
 pub use event::{LineBatch, NodeEvent, NodeEventKind, ProcessExit};
 use incarnation::Incarnation;

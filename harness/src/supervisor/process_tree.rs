@@ -34,7 +34,7 @@ use nix::unistd::{Pid, getpid};
 use super::process_cache::ProcessTableCache;
 use super::process_table::ProcessTable;
 use crate::os::ProcessInfo;
-use crate::sandbox_policy::WorkerSettings;
+use crate::program::sandbox_policy::WorkerSettings;
 
 /// Maximum time to wait for a process that cannot be killed (stuck in the kernel).
 const SWEEP_TIMEOUT: Duration = Duration::from_secs(2);

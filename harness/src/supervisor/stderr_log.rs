@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use tokio::time::Instant;
 
-use crate::diagnose::SanitizerParser;
+use crate::program::diagnose::SanitizerParser;
 
 /// Maximum number of bytes kept per line of the tail.
 const MAX_TAIL_LINE_BYTES: usize = 1000;

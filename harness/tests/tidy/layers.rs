@@ -23,8 +23,7 @@ const LAYERS: &[(&str, &str)] = &[
     ),
     (
         "harness",
-        "terminal os deadline program sandbox_policy fingerprint diagnose supervisor \
-         traced_process prepare custom_model driver run explore batch dashboard cli",
+        "os program supervisor prepare driver run error workers rerun campaign grade dashboard cli",
     ),
     (
         "nodes",

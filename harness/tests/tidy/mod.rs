@@ -141,8 +141,8 @@ fn pure_modules_do_no_io() {
 fn output_passes_through_the_terminal_module() {
     // The last two run as nodes, whose stdout is a pipe to the harness.
     const WRITERS: [&str; 3] = [
-        "harness/src/terminal.rs",
-        "harness/src/batch/mutation/wrapper/process.rs",
+        "harness/src/os/terminal.rs",
+        "harness/src/grade/mutation/wrapper/process.rs",
         "harness/src/cli/commands/node.rs",
     ];
     let stream = regex::Regex::new(r"(io|anstream)::std(out|err)").unwrap();

@@ -8,13 +8,13 @@ use results::Exit;
 use results::document::BlameFinding;
 use results::run_dir::REPORT_FILE;
 
-use crate::batch::executor::{Executor, LimitFlags};
-use crate::batch::rerun::{SearchLimits, blame};
 use crate::cli::flags::format::Format;
 use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::Output;
 use crate::cli::{FatalError, store};
-use crate::explore::blame::{DEFAULT_MAX_RUNS, report};
+use crate::rerun::SearchLimits;
+use crate::rerun::blame::{DEFAULT_MAX_RUNS, report, runner};
+use crate::workers::{Executor, LimitFlags};
 
 /// Arguments for `splitbrain blame`.
 #[derive(Debug, Args)]
@@ -61,7 +61,7 @@ pub(crate) struct BlameArgs {
 pub(crate) fn run(args: &BlameArgs, output: &Output) -> Result<Exit, FatalError> {
     let run = store::run_or_latest(args.run.as_deref(), "blame", output)?;
     let recorded = args.program.open_run(&run, Some(&args.limits), output)?;
-    let verdict = blame::failed_verdict(&recorded)?;
+    let verdict = runner::failed_verdict(&recorded)?;
     recorded.verify_journal()?;
     let program = args.program.resolve(&recorded, "blame", &run)?;
     let limits = SearchLimits {
@@ -70,7 +70,7 @@ pub(crate) fn run(args: &BlameArgs, output: &Output) -> Result<Exit, FatalError>
     };
 
     let mut executor = Executor::new(&args.limits, args.jobs, *output)?;
-    let document = blame::blame(
+    let document = runner::blame(
         &recorded,
         &program,
         args.horizon.map(Duration::from_nanos),
@@ -79,7 +79,7 @@ pub(crate) fn run(args: &BlameArgs, output: &Output) -> Result<Exit, FatalError>
     )?;
 
     // The result is still printed if the run directory is read-only.
-    let save_result = blame::save(&recorded, verdict, &document);
+    let save_result = runner::save(&recorded, verdict, &document);
     let text = match args.format {
         Format::Json => results::render::to_json(&document)?,
         Format::Human => report::format(&document, &recorded.directory, output.style())?,

@@ -14,8 +14,8 @@ use workloads::loader::FileLoader;
 use workloads::random::Seed;
 use workloads::{Scenario, resolve_scenario};
 
-use crate::batch::campaign::{self, CampaignPaths, CampaignPlan, CampaignRequest, detect_shard};
-use crate::batch::executor::{Executor, LimitFlags};
+use crate::campaign;
+use crate::campaign::{CampaignPaths, CampaignPlan, CampaignRequest, detect_shard};
 use crate::cli::flags::format::Format;
 use crate::cli::flags::program_args::find_own_flag;
 use crate::cli::flags::report_flags::ReportFlags;
@@ -24,7 +24,8 @@ use crate::cli::output::Output;
 use crate::cli::program::prepare;
 use crate::cli::{FatalError, scenario};
 use crate::program::Program;
-use crate::run::ClockMode;
+use crate::supervisor::ClockMode;
+use crate::workers::{Executor, LimitFlags};
 
 /// The arguments that have no meaning with `--merge`.
 const RUN_ONLY_ARGS: [&str; 10] = [

@@ -11,17 +11,17 @@ use workloads::suite::{ItemKind, Suite};
 use workloads::{Variant, resolve_workload};
 
 use super::grade_progress::ProgressReporter;
-use crate::batch::executor::{Executor, LimitFlags};
-use crate::batch::grade::{GradeRequest, GradeTarget};
-use crate::batch::mutation::reference::{is_reference_bug, reference_program};
-use crate::batch::mutation::suite_check::SuiteCheck;
-use crate::batch::mutation::wrapper;
-use crate::batch::store::result_dir;
 use crate::cli::flags::format::Format;
 use crate::cli::output::Output;
 use crate::cli::{FatalError, suite};
+use crate::grade::mutation::reference::{is_reference_bug, reference_program};
+use crate::grade::mutation::suite_check::SuiteCheck;
+use crate::grade::mutation::wrapper;
+use crate::grade::{GradeRequest, GradeTarget};
 use crate::program::Program;
-use crate::run::ClockMode;
+use crate::run::store::result_dir;
+use crate::supervisor::ClockMode;
+use crate::workers::{Executor, LimitFlags};
 
 /// Arguments for `splitbrain check-suite`.
 #[derive(Debug, Args)]

@@ -7,13 +7,13 @@ use results::Exit;
 use results::render::render_stacks;
 
 use super::log::{find_name, parse_time_ns};
-use crate::batch::executor::{Executor, LimitFlags};
-use crate::batch::rerun::debug::{RunEvents, debug};
 use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::Output;
 use crate::cli::{FatalError, store};
 use crate::driver::virtual_time::debugger::{Point, Request, Tool};
+use crate::rerun::debug::{RunEvents, debug};
 use crate::run::recorded_run::RecordedRun;
+use crate::workers::{Executor, LimitFlags};
 
 /// The default of `--wall-limit`, which also counts the time at a prompt.
 const WALL_LIMIT_S: u64 = 7 * 24 * 3600;

@@ -94,7 +94,7 @@ fn probe_sandbox() -> Vec<Row> {
     let layers = sandbox::Layers::probe();
     let level = row(
         "sandbox",
-        &crate::sandbox_policy::describe_layers(layers, false).to_string(),
+        &crate::program::sandbox_policy::describe_layers(layers, false).to_string(),
     );
     if !sandbox::IS_SUPPORTED {
         let message = "This system has no sandbox. Programs run with your permissions and without \

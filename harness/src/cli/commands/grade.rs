@@ -13,23 +13,21 @@ use workloads::suite::Suite;
 
 use super::campaign::resolve_shard;
 use super::grade_progress::LiveGrade;
-use crate::batch::class::{ClassGrader, ClassRequest, SubmissionPlan, merge};
-use crate::batch::executor::Executor;
-use crate::batch::grade::layout::SubmissionLayout;
-use crate::batch::grade::{GradeTarget, SuiteSource, most_relevant_run, unprepared_grade};
-use crate::batch::grade_worker::{
-    GivenProgram, GradeTask, given_access, grade_all, submission_access,
-};
-use crate::batch::store::{DEFAULT_STORE_DIR, result_dir};
 use crate::cli::flags::format::Format;
 use crate::cli::flags::program_args::ProgramArgs;
 use crate::cli::flags::strictness::Strictness;
 use crate::cli::output::Output;
 use crate::cli::suite::{self, SuiteSelection};
 use crate::cli::{FatalError, scenario};
+use crate::grade::class::{ClassGrader, ClassRequest, SubmissionPlan, merge};
+use crate::grade::layout::SubmissionLayout;
+use crate::grade::worker::{GivenProgram, GradeTask, given_access, grade_all, submission_access};
+use crate::grade::{GradeTarget, SuiteSource, most_relevant_run, unprepared_grade};
 use crate::prepare::{BuildOptions, PrepareError, PrepareErrorKind, is_project};
 use crate::program::Program;
-use crate::sandbox_policy::{WorkerAccess, is_shared};
+use crate::program::sandbox_policy::{WorkerAccess, is_shared};
+use crate::run::store::{DEFAULT_STORE_DIR, result_dir};
+use crate::workers::Executor;
 
 /// The next step for submissions whose program was not found.
 const OVERRIDES_HINT: &str =

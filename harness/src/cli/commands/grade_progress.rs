@@ -7,13 +7,13 @@ use workloads::Event;
 use workloads::campaign::Timing;
 use workloads::suite::{Item, Suite};
 
-use crate::batch::executor::ProgressLine;
-use crate::batch::grade::{GradeObserver, placeholder_grade};
-use crate::batch::grade_worker::{GradeListener, GradeNotice};
 use crate::cli::FatalError;
 use crate::cli::flags::report_flags::ReportFlags;
 use crate::cli::output::Output;
 use crate::cli::output::progress::Progress;
+use crate::grade::worker::{GradeListener, GradeNotice};
+use crate::grade::{GradeObserver, placeholder_grade};
+use crate::workers::ProgressLine;
 
 /// An observer that shows a progress line for the current item.
 pub(super) struct ProgressReporter<'a> {

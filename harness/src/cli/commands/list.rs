@@ -5,17 +5,16 @@ use checker::models::ModelKind;
 use clap::ValueEnum;
 use nodes::quorum;
 use results::Exit;
-use workloads::built_in_workloads;
 use workloads::fault::Fault;
-use workloads::scenario;
+use workloads::{built_in_workloads, scenario};
 
 use super::explain::concepts;
-use crate::batch::mutation::reference::ACK_ONLY_NODE;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::model_name::JEPSEN_CHECKERS;
 use crate::cli::output::{Output, Row};
 use crate::cli::store::RunFilters;
 use crate::cli::{FatalError, store, suite};
+use crate::grade::mutation::reference::ACK_ONLY_NODE;
 
 /// The kind of item that `splitbrain list` prints.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

@@ -14,11 +14,11 @@ use results::timeline::{Entry, Timeline, select_causes};
 use workloads::Event;
 use workloads::scenario::Layout;
 
-use crate::batch::rerun::debug::{check_time, unknown_op};
 use crate::cli::flags::format::Format;
 use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::Output;
 use crate::cli::{FatalError, store};
+use crate::rerun::debug::{check_time, unknown_op};
 
 /// The length at which a line is cut off, except with `--verbose`.
 const MAX_CHARS: usize = 300;

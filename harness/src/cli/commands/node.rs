@@ -15,8 +15,8 @@ use serde_json::{Value, json};
 use workloads::options::unknown_name_message;
 use workloads::{built_in_bug_names, workload_names};
 
-use crate::batch::mutation::reference::ACK_ONLY_NODE;
 use crate::cli::FatalError;
+use crate::grade::mutation::reference::ACK_ONLY_NODE;
 
 /// Returns the name of the workload that the reference node `name` implements.
 fn workload_of(name: &str) -> &str {
@@ -31,7 +31,7 @@ fn has_bug(name: &str, bug: &str) -> bool {
 
 /// Runs `splitbrain node`.
 pub(crate) fn run(name: &str, bug: Option<&str>) -> Result<Exit, FatalError> {
-    if crate::sandbox_policy::is_started_by_grader() {
+    if crate::program::sandbox_policy::is_started_by_grader() {
         let message = "the reference nodes are not available to submissions";
         return Err(FatalError::new(Exit::Config, message));
     }

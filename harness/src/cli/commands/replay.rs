@@ -13,16 +13,16 @@ use results::quote::escape_and_truncate_end;
 use results::run_dir::{ENVIRONMENT_FILE, PLAN_FILE, REPORT_FILE, VERDICT_FILE};
 use results::store::is_bundle;
 
-use crate::batch::executor::{Executor, LimitFlags};
-use crate::batch::rerun::replay::{Replay, Replayer};
 use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::{DETAIL_INDENT, Output, cannot_create};
 use crate::cli::{FatalError, store};
 use crate::driver::virtual_time::capture::Capture;
-use crate::explore::replay::{format_report, replay_verdict};
 use crate::program::Program;
-use crate::run::ClockMode;
+use crate::rerun::replay::runner::{Replay, Replayer};
+use crate::rerun::replay::{format_report, replay_verdict};
 use crate::run::plan_file::{self, OpenRunError};
+use crate::supervisor::ClockMode;
+use crate::workers::{Executor, LimitFlags};
 
 /// Arguments for `splitbrain replay`.
 #[derive(Debug, Args)]

@@ -7,11 +7,11 @@ use clap::Args;
 use results::Exit;
 use tokio::net::TcpListener;
 
-use crate::batch::executor::build_runtime;
-use crate::batch::store::DEFAULT_STORE_DIR;
 use crate::cli::FatalError;
 use crate::cli::output::Output;
 use crate::dashboard::{self, Token};
+use crate::run::store::DEFAULT_STORE_DIR;
+use crate::workers::build_runtime;
 
 /// Arguments of `splitbrain serve`.
 #[derive(Debug, Args)]

@@ -6,14 +6,14 @@ use std::time::Duration;
 use clap::Args;
 use results::Exit;
 
-use crate::batch::executor::{Executor, LimitFlags};
-use crate::batch::rerun::SearchLimits;
-use crate::batch::rerun::shrink::{shrink, shrink_target};
 use crate::cli::flags::format::Format;
 use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::Output;
 use crate::cli::{FatalError, store};
-use crate::explore::shrink::report;
+use crate::rerun::SearchLimits;
+use crate::rerun::shrink::report;
+use crate::rerun::shrink::runner::{shrink, shrink_target};
+use crate::workers::{Executor, LimitFlags};
 
 /// Arguments for `splitbrain shrink`.
 #[derive(Debug, Args)]

@@ -14,9 +14,6 @@ use workloads::event::{MessageEvent, MessageEventKind};
 use workloads::loader::FileLoader;
 use workloads::{Event, Scenario};
 
-use crate::batch::executor::{Executor, ProgressLine};
-use crate::batch::rerun::crash_points;
-use crate::batch::store::DEFAULT_STORE_DIR;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::program_args::{ProgramArgs, random_seed};
 use crate::cli::flags::run_flags::RunFlags;
@@ -24,7 +21,10 @@ use crate::cli::output::Output;
 use crate::cli::output::progress::Progress;
 use crate::cli::{FatalError, scenario};
 use crate::program::Program;
+use crate::rerun::crash_points;
+use crate::run::store::DEFAULT_STORE_DIR;
 use crate::run::{self, RunLocation, RunRequest};
+use crate::workers::{Executor, ProgressLine};
 
 /// The workload when `-w` is omitted, as in Maelstrom.
 const DEFAULT_WORKLOAD: &str = "lin-kv";
@@ -152,7 +152,7 @@ fn run_seeds(
 
         if let Some(max_points) = args.crash_points {
             let max_points = max_points.unwrap_or(u64::MAX);
-            verdict = crash_points::sweep(&request, verdict, max_points, &mut executor)?;
+            verdict = crash_points::runner::sweep(&request, verdict, max_points, &mut executor)?;
         }
         let is_decisive = verdict.verdict != Verdict::Valid || number + 1 == args.test_count;
         print_result(&verdict, is_decisive, args, output)?;

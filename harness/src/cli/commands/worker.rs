@@ -5,14 +5,14 @@ use std::path::PathBuf;
 use clap::Args;
 use results::Exit;
 
-use crate::batch::campaign::{CalibrationTask, RunTask};
-use crate::batch::class::ClassSubmission;
-use crate::batch::executor::{Task, serve_task};
-use crate::batch::grade_worker::{GivenProgram, GradeTask, Subject};
-use crate::batch::rerun::Rerun;
+use crate::campaign::{CalibrationTask, RunTask};
 use crate::cli::FatalError;
 use crate::cli::output::Output;
 use crate::cli::suite::SuiteSelection;
+use crate::grade::class::ClassSubmission;
+use crate::grade::worker::{GivenProgram, GradeTask, Subject};
+use crate::rerun::Rerun;
+use crate::workers::{Task, serve_task};
 
 /// Arguments for the hidden `splitbrain worker` command.
 #[derive(Debug, Args)]

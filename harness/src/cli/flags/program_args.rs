@@ -7,10 +7,10 @@ use workloads::random::Seed;
 
 use super::format::Format;
 use super::report_flags::ReportFlags;
-use crate::batch::executor::LimitFlags;
 use crate::cli::FatalError;
 use crate::program::Program;
-use crate::run::ClockMode;
+use crate::supervisor::ClockMode;
+use crate::workers::LimitFlags;
 
 /// The prefixes of our flags that are unlikely to be meant for the program under test.
 const DISTINCTIVE_FLAGS: [&str; 12] = [
@@ -114,7 +114,7 @@ impl ProgramArgs {
 
 /// Generates a random seed. The seed has only 32 bits, so that it is easy to copy.
 pub(crate) fn random_seed() -> Seed {
-    let now = crate::batch::store::now().timestamp().as_nanosecond();
+    let now = crate::run::store::now().timestamp().as_nanosecond();
     let hash = blake3::hash(format!("{now} {}", std::process::id()).as_bytes());
     let bytes = hash.as_bytes();
     let number = u32::from_le_bytes([bytes[0], bytes[1], bytes[2], bytes[3]]);

@@ -14,11 +14,11 @@ use results::run_dir::REPORT_FILE;
 use serde::Serialize;
 use serde_json::json;
 
-use crate::batch::grade::exit_code;
 use crate::cli::FatalError;
 use crate::cli::flags::format::Format;
 use crate::cli::output::{Output, cannot_create, write_file};
-use crate::fingerprint::record_output;
+use crate::grade::exit_code;
+use crate::program::fingerprint::record_output;
 use crate::run::report::{render_html, save_grade, save_html};
 
 /// GitHub's size limit for a step summary. A larger summary is rejected entirely.

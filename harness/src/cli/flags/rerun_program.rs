@@ -10,18 +10,18 @@ use results::quote::{escape_control, shell_quote};
 use results::run_dir::{PLAN_FILE, has_recording};
 use workloads::resolve_scenario;
 
-use crate::batch::executor::{Executor, LimitFlags};
-use crate::batch::rerun::restore::restore;
 use crate::cli::output::Output;
 use crate::cli::store::unpack_if_bundle;
 use crate::cli::{FatalError, scenario};
+use crate::os::terminal::Stream;
 use crate::prepare::{UntrustedPart, refuse_outward_link};
 use crate::program::environment::restore_environment;
+use crate::program::sandbox_policy::Trust;
 use crate::program::{Program, program_argv, split_entry};
+use crate::rerun::replay::restore::restore;
 use crate::run::plan_file;
 use crate::run::recorded_run::RecordedRun;
-use crate::sandbox_policy::Trust;
-use crate::terminal::Stream;
+use crate::workers::{Executor, LimitFlags};
 
 /// Arguments that replace the recorded program.
 #[derive(Debug, Args, Default)]

@@ -14,7 +14,8 @@ use results::run_dir::write_atomically;
 
 use super::FatalError;
 use super::flags::format::Format;
-use crate::terminal::{self, Stream};
+use crate::os::terminal;
+use crate::os::terminal::Stream;
 
 /// The output settings of a command, derived from its flags and the terminal.
 #[derive(Debug, Clone, Copy)]

@@ -9,8 +9,8 @@ use workloads::Event;
 use workloads::event::NodeEventKind;
 
 use super::Output;
-use crate::batch::executor::{ProgressLine, Reporter, RunStatus};
-use crate::terminal;
+use crate::os::terminal;
+use crate::workers::{ProgressLine, Reporter, RunStatus};
 
 impl Reporter for Output {
     fn info(&self, text: &str) {

@@ -15,8 +15,8 @@ use workloads::Event;
 
 use super::executor::{Driver, NodeBackend};
 use super::{NodeReport, RunSpec, StopHandle};
-use crate::diagnose::StopReason;
-use crate::driver::cancellation::EXIT_GRACE_PERIOD;
+use crate::program::diagnose::StopReason;
+use crate::supervisor::cancellation::EXIT_GRACE_PERIOD;
 use crate::supervisor::{
     NodeEvent, NodeEventKind, ProcessExit, ProcessState, SendError, StderrLog, Supervisor,
 };

@@ -16,14 +16,14 @@ use workloads::scenario::{Layout, ipv6_address};
 use super::Probes;
 use super::wipe::InitialFiles;
 use super::work_dirs::WorkDirs;
-use crate::diagnose::StopReason;
-use crate::driver::cancellation::EXIT_GRACE_PERIOD;
 use crate::driver::executor::NodeBackend;
 use crate::driver::{NodeReport, RunSpec};
 use crate::program::Program;
-use crate::sandbox_policy::{SandboxFactory, path_aliases};
+use crate::program::diagnose::StopReason;
+use crate::program::sandbox_policy::{SandboxFactory, path_aliases};
+use crate::supervisor::cancellation::EXIT_GRACE_PERIOD;
+use crate::supervisor::traced_process::{exceeded_limit, spawn};
 use crate::supervisor::{LineSplitter, NodeLimits, OutputSegment, StderrLog};
-use crate::traced_process::{exceeded_limit, spawn};
 
 /// The backend that runs nodes as traced processes in virtual time.
 pub(super) struct VirtualBackend<'a> {

@@ -14,7 +14,8 @@ use workloads::scenario::Role;
 
 use super::backend::VirtualBackend;
 use super::gdb::InteractiveGdb;
-use crate::{os, terminal};
+use crate::os;
+use crate::os::terminal;
 
 /// Makes gdb stop before the crash of a Go program, which is no signal.
 const GO_SETUP: [&str; 2] = [

@@ -15,8 +15,8 @@ use vtime::Debuggee;
 use super::backend::VirtualBackend;
 use crate::os;
 use crate::os::configure_pre_exec;
+use crate::os::terminal::Stream;
 use crate::program::find_in_path;
-use crate::terminal::Stream;
 
 /// The settings that apply before gdb opens the executable.
 const SETTINGS: [&str; 8] = [

@@ -25,9 +25,8 @@ use workloads::Event;
 
 use super::executor::Driver;
 use super::{NodeReport, RunSpec, StopHandle, WorkDirs};
-use crate::diagnose::StopReason;
-use crate::supervisor::OutputSegment;
-use crate::traced_process;
+use crate::program::diagnose::StopReason;
+use crate::supervisor::{OutputSegment, traced_process};
 use backend::VirtualBackend;
 pub(crate) use stacks::find_hang;
 
@@ -73,7 +72,7 @@ pub(crate) async fn run(
     if let Some((request, _)) = &probes.debugger
         && matches!(request.tool, None | Some(debugger::Tool::Pdb))
     {
-        world.enable_pdb(|text| crate::terminal::Stream::Stdout.print(text));
+        world.enable_pdb(|text| crate::os::terminal::Stream::Stdout.print(text));
     }
 
     let backend = VirtualBackend::new(spec, world, work_dirs, probes)?;

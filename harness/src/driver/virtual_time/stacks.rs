@@ -10,8 +10,8 @@ use vtime::{Debuggee, Runtime};
 
 use super::backend::VirtualBackend;
 use super::gdb::kill_group;
-use crate::diagnose::parse_stack_dump;
-use crate::sandbox_policy::is_installed;
+use crate::program::diagnose::parse_stack_dump;
+use crate::program::sandbox_policy::is_installed;
 
 /// The time for which gdb may be silent while it unwinds, and the limit on its CPU time.
 const UNWIND_TIMEOUT_S: u64 = 30;

@@ -12,7 +12,7 @@ use results::document::{ThreadKind, ThreadSwitch};
 use vtime::{Actor, Switch, SwitchPoint};
 
 use super::backend::VirtualBackend;
-use crate::diagnose::parse_source_lines;
+use crate::program::diagnose::parse_source_lines;
 
 const MAX_EXECUTABLES: usize = 4;
 const MAX_ADDRESSES: usize = 2_000;

@@ -13,7 +13,7 @@ use engine::plan::Plan;
 use results::run_dir::{PROGRAMS_DIR, REMOVED_FILE, make_writable, remove_tree, trim_to_size};
 use sandbox::lookup;
 
-use crate::sandbox_policy::{create_private_dir, discard_large_dir, work_root};
+use crate::program::sandbox_policy::{create_private_dir, discard_large_dir, work_root};
 
 /// Number of slots, which limits the concurrent runs of one user.
 const SLOT_COUNT: u32 = 100;

@@ -16,7 +16,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::os::dir_entries;
-use crate::sandbox_policy::{WorkerSettings, evict_unused, user_cache};
+use crate::program::sandbox_policy::{WorkerSettings, evict_unused, user_cache};
 
 /// The name of the cache among those of the user.
 const CACHE_NAME: &str = "programs";

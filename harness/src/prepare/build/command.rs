@@ -7,9 +7,9 @@ use std::time::Duration;
 use workloads::event::{BuildFailure, ExitStatus, StartError};
 
 use super::error::{CommandError, CommandFailure};
-use crate::diagnose::StopReason;
 use crate::program::Program;
-use crate::sandbox_policy::passthrough_names;
+use crate::program::diagnose::StopReason;
+use crate::program::sandbox_policy::passthrough_names;
 use crate::supervisor::{NodeLimits, StderrLog};
 
 /// A command that runs to completion.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use workloads::event::{BuildFailure, ResourceLimit};
 
-use crate::diagnose::StopReason;
+use crate::program::diagnose::StopReason;
 
 /// The error for a command that failed to start or did not exit with code 0.
 pub(crate) struct CommandError {

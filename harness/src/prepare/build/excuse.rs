@@ -3,7 +3,7 @@
 use workloads::event::BuildFailure;
 
 use super::error::{CommandError, CommandFailure};
-use crate::diagnose::is_kill;
+use crate::program::diagnose::is_kill;
 
 /// Parts of the messages with which build tools report that they could not download something.
 const NETWORK_ERRORS: &[&str] = &[

@@ -8,7 +8,7 @@ use workloads::event::ExitStatus;
 
 use super::command::{BuildCommand, CommandEnd, wall_limit_of_command};
 use super::error::CommandError;
-use crate::deadline;
+use crate::os::deadline;
 use crate::supervisor::{NodeEvent, NodeEventKind, StderrLog, Supervisor, kill_strays};
 
 /// A command has stalled if it gets less than one part in this many of a CPU.

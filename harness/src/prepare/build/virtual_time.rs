@@ -10,8 +10,8 @@ use workloads::event::ExitStatus;
 
 use super::command::{BuildCommand, CommandEnd};
 use super::error::CommandError;
-use crate::sandbox_policy::{SandboxFactory, path_aliases};
-use crate::traced_process::{exceeded_limit, exit_status, spawn};
+use crate::program::sandbox_policy::{SandboxFactory, path_aliases};
+use crate::supervisor::traced_process::{exceeded_limit, exit_status, spawn};
 
 /// The CPU time after which a command that makes no system call is preempted.
 const COMPUTE_ALLOWANCE: Duration = Duration::from_secs(60);

@@ -13,10 +13,10 @@ use vtime::{HOOKS_ROOT, NODES_ROOT, World, relative_to_program};
 use workloads::Scenario;
 
 use crate::driver::RunSpec;
-use crate::fingerprint::{ReadBudget, binary_hash, hash_file, shell_words};
 use crate::prepare::{OUTPUT_DIR, compiled_sources};
+use crate::program::fingerprint::{ReadBudget, binary_hash, hash_file, shell_words};
+use crate::program::sandbox_policy::{SandboxFactory, is_installed, submission_root};
 use crate::program::{Program, program_argv, shebang_interpreters};
-use crate::sandbox_policy::{SandboxFactory, is_installed, submission_root};
 
 /// Maximum number of scripts in a chain of interpreters, as in the kernel.
 const MAX_INTERPRETERS: usize = 5;

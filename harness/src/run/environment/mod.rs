@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use results::document::{BuildInfo, EnvironmentDocument};
 
 use crate::program::Program;
-use crate::sandbox_policy::recorded_environment;
+use crate::program::sandbox_policy::recorded_environment;
 pub(super) use files::add_opened_files;
 
 /// The parts of the environment that depend on how the nodes are run.

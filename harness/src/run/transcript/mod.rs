@@ -21,15 +21,15 @@ use workloads::random::Seed;
 use workloads::suite::transcript::{Case, TranscriptResult};
 use workloads::{RunOptions, resolve_scenario};
 
+use super::RunError;
 use super::clock::select_clock;
 use super::host::Host;
-use super::{ClockMode, RunError};
-use crate::diagnose::StopReason;
-use crate::driver::cancellation::Cancellation;
 use crate::driver::virtual_time::Probes;
 use crate::driver::{NodeReport, RunSpec, StopHandle};
 use crate::program::Program;
-use crate::supervisor::NodeLimits;
+use crate::program::diagnose::StopReason;
+use crate::supervisor::cancellation::Cancellation;
+use crate::supervisor::{ClockMode, NodeLimits};
 
 /// Nominal duration of a transcript, used to compute its limits. Its own timeout is shorter.
 const NOMINAL_DURATION_S: f64 = 60.0;

@@ -5,7 +5,7 @@ use engine::OutputBuffer;
 use workloads::suite::transcript::{Case, TranscriptResult};
 
 use super::Termination;
-use crate::diagnose::summarize_exit;
+use crate::program::diagnose::summarize_exit;
 
 /// The state of a case after its program has terminated.
 pub(super) struct CaseOutcome<'a> {

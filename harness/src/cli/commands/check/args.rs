@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use checker::{AnomalyKind, Guarantee, Level, ModelKind};
 use clap::Args;
 
-use crate::batch::error::FatalError;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::level_name::LevelName;
 use crate::cli::flags::model_name::{ModelName, ModelNameParser};
+use crate::error::FatalError;
 
 const DEFAULT_TIMEOUT_S: u64 = 30;
 const DEFAULT_MEMORY_LIMIT_MIB: usize = 1024;

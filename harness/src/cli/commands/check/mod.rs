@@ -26,7 +26,7 @@ use crate::cli::FatalError;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::model_name::ModelName;
 use crate::cli::output::{Output, write_file};
-use crate::custom_model::{MODEL_TIMEOUT, start_model};
+use crate::prepare::custom_model::{MODEL_TIMEOUT, start_model};
 use crate::run::recheck;
 use crate::run::recorded_run::RecordedRun;
 use crate::run::report::{Linearizer, render_history_html};

@@ -15,8 +15,8 @@ use sandbox::lookup;
 use super::go_module::GoModule;
 use super::{Download, Manifests, PendingBuild};
 use crate::program::environment::env_var;
+use crate::program::sandbox_policy::cache_dir;
 use crate::program::{Grant, find_in_path};
-use crate::sandbox_policy::cache_dir;
 
 const SCRIPT: &str = include_str!("scripts/go.sh");
 /// The directory in the build cache with an empty file for each import that has been provided.

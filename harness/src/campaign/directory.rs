@@ -1,0 +1,185 @@
+//! Finds, loads, merges and finalizes campaign directories.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use results::Exit;
+use results::campaign::{CampaignDir, MANIFEST_FILE, Manifest, Records, Shard};
+use results::outcome::{CommandOutcome, ResultDocument};
+use results::run_dir::{DirLock, link_tree, remove_tree};
+use sandbox::lookup;
+use workloads::random::Seed;
+
+use crate::error::FatalError;
+use crate::run::store::{result_dir, stored_results};
+use crate::workers::Reporter;
+
+/// The directories that the user chose for a campaign.
+pub(crate) struct CampaignPaths {
+    /// The directory of the results. The default is one in the store.
+    pub(crate) out: Option<PathBuf>,
+    /// The earlier results to compare with. The default is the latest comparable campaign.
+    pub(crate) compare: Option<PathBuf>,
+}
+
+/// Combines the results in `shards`, which must not be empty. The files of all runs are linked into
+/// the output directory. Also returns the lock on that directory.
+pub(crate) fn merge(
+    shards: &[PathBuf],
+    paths: CampaignPaths,
+    reporter: &dyn Reporter,
+) -> Result<(CommandOutcome, DirLock), FatalError> {
+    let manifest = Manifest {
+        shard: Shard::WHOLE,
+        ..CampaignDir(&shards[0]).read_manifest()?
+    };
+    let mut merged = Records {
+        manifest: manifest.clone(),
+        runs: BTreeMap::new(),
+    };
+    let mut runs = Vec::new();
+    for shard_path in shards {
+        let shard = CampaignDir(shard_path).read()?;
+        for run in shard.runs.values() {
+            runs.push((CampaignDir(shard_path), run.clone()));
+        }
+        merged = merged
+            .merge(shard)
+            .ok_or_else(|| plan_mismatch_error(shard_path, &shards[0].display().to_string()))?;
+    }
+
+    let path = result_dir(paths.out, &format!("campaign-{}", manifest.name), Seed(0))?;
+    let dir = CampaignDir(&path);
+    let lock = DirLock::acquire(&path)?;
+    let existing = load_existing_records(dir, &manifest)?;
+    dir.write(&existing)?;
+
+    for (shard_dir, run) in runs {
+        let key = (run.cell, run.number);
+        let is_merged = merged.runs.get(&key) == Some(&run);
+        let outranks_existing = existing
+            .runs
+            .get(&key)
+            .is_none_or(|earlier| run.outranks(earlier));
+        if is_merged && outranks_existing {
+            let shrunk_id = format!("{}-shrunk", run.id);
+            link_run_files(&shard_dir.run_path(&run.id), &dir.run_path(&run.id))?;
+            link_run_files(&shard_dir.run_path(&shrunk_id), &dir.run_path(&shrunk_id))?;
+        }
+    }
+
+    let merged = merged
+        .merge(existing)
+        .ok_or_else(|| plan_mismatch_error(&path, "the shards"))?;
+    let previous = choose_previous(dir, &merged.manifest, paths.compare.as_deref())?;
+    let outcome = finish(dir, merged, previous.as_deref(), reporter)?;
+    Ok((outcome, lock))
+}
+
+/// Finds the directory of an unfinished campaign with the same plan that no other process has
+/// locked.
+pub(super) fn find_unfinished(manifest: &Manifest) -> Option<PathBuf> {
+    let is_unfinished = |found: Manifest| {
+        found.plan_hash == manifest.plan_hash
+            && found.shard == manifest.shard
+            && found.ended.is_empty()
+    };
+    stored_results().find(|dir| {
+        CampaignDir(dir).read_manifest().is_ok_and(is_unfinished) && !DirLock::is_locked(dir)
+    })
+}
+
+fn plan_mismatch_error(dir: &Path, other: &str) -> FatalError {
+    let error = format!(
+        "{} has a different plan from {other}: the campaign file, a program or a file in its \
+         directory, an interpreter, a variable, the seed, a limit or the Splitbrain binary \
+         differs. No files were changed.",
+        dir.display()
+    );
+    FatalError::new(Exit::BadData, error)
+}
+
+/// Replaces the directory `to` with the files of the run directory `from`.
+fn link_run_files(from: &Path, to: &Path) -> std::io::Result<()> {
+    remove_tree(to)?;
+    link_tree(from, to)
+}
+
+/// Loads the records already in `dir`, if any. Fails if the directory contains a different plan, a
+/// different shard or unrelated files.
+pub(super) fn load_existing_records(
+    dir: CampaignDir<'_>,
+    manifest: &Manifest,
+) -> Result<Records, FatalError> {
+    let CampaignDir(path) = dir;
+    let reject = |reason: &str| {
+        let message = format!("{} {reason}. Choose another --out.", path.display());
+        Err(FatalError::new(Exit::CannotCreate, message))
+    };
+
+    if !lookup::exists(path.join(MANIFEST_FILE)) {
+        // Ignore hidden files, because a killed process may have left a temporary manifest behind.
+        let is_empty = path
+            .read_dir()?
+            .flatten()
+            .all(|entry| entry.file_name().to_string_lossy().starts_with('.'));
+        if !is_empty {
+            return reject("is not empty and does not contain a campaign");
+        }
+        return Ok(Records {
+            manifest: manifest.clone(),
+            runs: BTreeMap::new(),
+        });
+    }
+
+    let records = dir.read()?;
+    if records.manifest.plan_hash != manifest.plan_hash {
+        return Err(plan_mismatch_error(path, "this campaign").with_hint("Choose another --out."));
+    }
+    if records.manifest.shard != manifest.shard {
+        return reject(&format!(
+            "already contains shard {}",
+            records.manifest.shard
+        ));
+    }
+    Ok(records)
+}
+
+/// Returns the directory of the campaign to compare with: `given`, or else the latest comparable
+/// one.
+///
+/// # Errors
+///
+/// Fails if `given` is not a campaign.
+pub(super) fn choose_previous(
+    dir: CampaignDir<'_>,
+    manifest: &Manifest,
+    given: Option<&Path>,
+) -> Result<Option<PathBuf>, FatalError> {
+    if let Some(given) = given {
+        CampaignDir(given).read_manifest()?;
+        return Ok(Some(given.to_owned()));
+    }
+    Ok(dir.find_previous(manifest, stored_results().collect()))
+}
+
+/// Saves the records, the verdict and the changes since the campaign in `previous`.
+pub(super) fn finish(
+    dir: CampaignDir<'_>,
+    records: Records,
+    previous: Option<&Path>,
+    reporter: &dyn Reporter,
+) -> Result<CommandOutcome, FatalError> {
+    let document = dir.write(&records)?;
+    if let Some(previous) = previous
+        && let Err(error) = dir.write_changes(&document, previous)
+    {
+        reporter.info(&format!(
+            "Cannot compare with the previous campaign: {error}"
+        ));
+    }
+    Ok(CommandOutcome {
+        dir: dir.0.to_owned(),
+        document: ResultDocument::Campaign(Box::new(document), records),
+    })
+}

@@ -1,0 +1,246 @@
+//! Executes the runs of a campaign in parallel, with support for resuming and sharding.
+//!
+//! - `plan`: the cells of the campaign, and the hash that identifies them.
+//! - `calibration`: measures the programs before the first run.
+//! - `directory`: loads, merges and finalizes the results.
+//! - `tasks`: the work of one worker.
+//! - `shard`: detects the shard of a CI job.
+
+mod calibration;
+mod directory;
+mod plan;
+mod shard;
+mod tasks;
+
+use std::path::Path;
+use std::time::Duration;
+
+use checker::Verdict;
+use checker::formatting::pluralize;
+use results::campaign::{
+    CAMPAIGN_FILE, CampaignDir, CampaignDocument, Manifest, RUNS_DIR, Records, RunRecord,
+};
+use results::outcome::CommandOutcome;
+use results::run_dir::{DirLock, read_json};
+use sandbox::lookup;
+use serde_json::json;
+use workloads::campaign::CampaignScheduler;
+
+use crate::error::FatalError;
+use crate::program::Program;
+use crate::run::store::result_dir;
+use crate::workers::{Batch, EventLog, Executor, ProgressLine, TaskResult, WorkerError};
+pub(crate) use calibration::CalibrationTask;
+pub(crate) use directory::{CampaignPaths, merge};
+pub(crate) use plan::CampaignPlan;
+pub(crate) use shard::detect_shard;
+pub(crate) use tasks::RunTask;
+
+/// A shard of a campaign that is ready to run.
+pub(crate) struct CampaignRequest<'a> {
+    pub(crate) plan: CampaignPlan,
+    pub(crate) manifest: Manifest,
+    /// The program of each cell.
+    pub(crate) programs: Vec<Program>,
+    /// Whether to start no more runs after the first failure.
+    pub(crate) fail_fast: bool,
+    /// Receives a `run` event for each finished run.
+    pub(crate) log: EventLog<'a>,
+}
+
+/// Runs a campaign, or resumes an unfinished one with the same plan. Also returns the lock on the
+/// directory of the results.
+pub(crate) fn run(
+    mut request: CampaignRequest<'_>,
+    paths: CampaignPaths,
+    executor: &mut Executor,
+) -> Result<(CommandOutcome, DirLock), FatalError> {
+    // A plan that has overlooked a file must not be saved, because no resume would match it.
+    lookup::check()?;
+
+    let manifest = &request.manifest;
+    let campaign = &request.plan.campaign;
+    let out = paths.out.or_else(|| directory::find_unfinished(manifest));
+    let path = result_dir(out, &format!("campaign-{}", manifest.name), campaign.seed)?;
+    let dir = CampaignDir(&path);
+    let lock = DirLock::acquire(&path)?;
+
+    let mut records = directory::load_existing_records(dir, manifest)?;
+    records.manifest.ended.clear();
+    if !records.runs.is_empty() {
+        let kept_runs = records.runs.values().filter(|run| !run.machine_failed);
+        let completed = pluralize(kept_runs.count(), "run");
+        executor.reporter.info(&format!(
+            "Resuming {} ({completed} already completed).",
+            path.display()
+        ));
+    }
+    let previous = directory::choose_previous(dir, &records.manifest, paths.compare.as_deref())?;
+    dir.write(&records)?;
+
+    let time_limit = campaign
+        .time_limit_minutes
+        .map(|minutes| Duration::from_secs_f64(minutes * 60.0));
+    let schedule = build_schedule(&request.plan, previous.as_deref(), &records);
+    if !request.plan.clock.is_virtual() {
+        executor
+            .reporter
+            .info("The runs use real time, so a failure may not replay.");
+    }
+    let runs_dir = path.join(RUNS_DIR);
+    calibration::calibrate(&mut request, &runs_dir, executor)?;
+
+    let mut progress = executor.reporter.progress("runs");
+    progress.set_total(schedule.remaining(), time_limit);
+    let mut batch = RunBatch {
+        request: &request,
+        dir,
+        records: &mut records,
+        schedule,
+        progress,
+        time_limit,
+        has_found_failure: false,
+    };
+    executor.run_batch(&runs_dir, &mut batch)?;
+    drop(batch);
+
+    if executor.signal_exit().is_none() {
+        records.manifest.ended.insert(request.manifest.shard);
+    }
+    let outcome = directory::finish(dir, records, previous.as_deref(), &*executor.reporter)?;
+    Ok((outcome, lock))
+}
+
+/// Schedules the runs of this shard that have no record yet, or that the machine has spoiled.
+/// Cells that had a failing run in the previous campaign get priority.
+fn build_schedule(
+    plan: &CampaignPlan,
+    previous: Option<&Path>,
+    records: &Records,
+) -> CampaignScheduler {
+    let mut previous_results = Vec::new();
+    if let Some(dir) = previous
+        && let Ok(document) = read_json::<CampaignDocument>(&dir.join(CAMPAIGN_FILE))
+    {
+        previous_results = document.cells;
+    }
+
+    let manifest = &records.manifest;
+    let is_due = |cell, number| {
+        let record = records.runs.get(&(cell, number));
+        manifest.shard.contains(cell, number) && record.is_none_or(|run| run.machine_failed)
+    };
+    let has_failed_before = |cell: usize| {
+        previous_results
+            .iter()
+            .any(|result| result.invalid > 0 && result.cell == manifest.cells[cell])
+    };
+    CampaignScheduler::new(&plan.campaign, is_due, has_failed_before)
+}
+
+/// The runs that are due. Each one that starts gets a record, unless a signal or an error leaves
+/// the whole campaign unfinished.
+struct RunBatch<'a> {
+    request: &'a CampaignRequest<'a>,
+    dir: CampaignDir<'a>,
+    records: &'a mut Records,
+    schedule: CampaignScheduler,
+    progress: Box<dyn ProgressLine>,
+    time_limit: Option<Duration>,
+    has_found_failure: bool,
+}
+
+/// A run that a worker is executing.
+struct StartedRun {
+    /// The record without an outcome.
+    planned: RunRecord,
+    /// The real time since the start of the batch.
+    started_at: Duration,
+}
+
+impl Batch for RunBatch<'_> {
+    type Task = RunTask;
+    type Tag = StartedRun;
+
+    fn next_task(&mut self, _: bool) -> Result<Option<(StartedRun, RunTask)>, FatalError> {
+        let plan = &self.request.plan;
+        let elapsed = self.progress.elapsed();
+        let is_past_deadline = self.time_limit.is_some_and(|limit| elapsed >= limit)
+            || (self.request.fail_fast && self.has_found_failure);
+        let Some((cell, number)) = self.schedule.start_next(is_past_deadline) else {
+            return Ok(None);
+        };
+
+        let run = plan.campaign.plan_run(cell, number);
+        let record = RunRecord {
+            cell,
+            number,
+            id: run.id,
+            seed: run.seed.to_string(),
+            faults: run
+                .options
+                .nemesis
+                .iter()
+                .map(ToString::to_string)
+                .collect(),
+            event: run.options.nemesis_after.clone(),
+            pair_count: plan.campaign.pair_count(cell),
+            ..RunRecord::default()
+        };
+        let task = RunTask {
+            record: record.clone(),
+            program: self.request.programs[cell].clone(),
+            options: run.options,
+            seed: run.seed,
+            clock: plan.clock,
+            must_fail: plan.campaign.cells[cell].control == Some(Verdict::Invalid),
+            shrinks: plan.campaign.shrink_failures,
+        };
+        let tag = StartedRun {
+            planned: record,
+            started_at: elapsed,
+        };
+        Ok(Some((tag, task)))
+    }
+
+    fn on_finish(
+        &mut self,
+        tag: StartedRun,
+        result: TaskResult<RunTask>,
+    ) -> Result<(), FatalError> {
+        let StartedRun {
+            planned,
+            started_at,
+        } = tag;
+        let cell = &self.request.manifest.cells[planned.cell];
+        let has_failed = matches!(&result, Ok(run) if run.verdict == Verdict::Invalid);
+        let elapsed = self.progress.elapsed().saturating_sub(started_at);
+        self.schedule
+            .finish_run(planned.cell, has_failed, elapsed.as_millis() as u64);
+        self.has_found_failure |= has_failed && cell.control.is_none();
+
+        let seed = results::seed::display(&planned.seed);
+        let name = format!("{}, {}, seed {seed}", cell.program, cell.label());
+        let record = match result {
+            Ok(record) => record,
+            // The other runs would not start either.
+            Err(WorkerError::Io(error)) => return Err(error.into()),
+            Err(error) => {
+                self.progress
+                    .println(&format!("Could not run {name}: {error}"));
+                tasks::record_worker_failure(planned, &error)
+            }
+        };
+
+        self.dir.append(&record)?;
+        (self.request.log)("run", json!({"cell": cell, "run": record}))?;
+        let verdict = if cell.control.is_some() {
+            Verdict::Valid
+        } else {
+            record.verdict
+        };
+        self.progress.on_job_finished(&name, verdict);
+        self.records.insert(record);
+        Ok(())
+    }
+}

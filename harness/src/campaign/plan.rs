@@ -1,0 +1,188 @@
+//! The execution plan of a campaign: its cells, its plan hash and the runs of a shard.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use engine::plan::{Plan, PlanError};
+use results::campaign::{Cell, Manifest, Origin, Shard};
+use workloads::campaign::{Campaign, PlannedRun};
+use workloads::resolve_scenario;
+
+use crate::prepare::scenario::add_scenario;
+use crate::prepare::{add_given_program, custom_model};
+use crate::program::Program;
+use crate::program::fingerprint::Fingerprint;
+use crate::run::store::now;
+use crate::supervisor::ClockMode;
+use crate::workers::LimitFlags;
+
+/// The number of runs of each cell that are listed for a campaign with a time limit.
+const MAX_LISTED_TIMED_RUNS: usize = 20;
+
+/// A parsed campaign file, with the settings needed to run it on this machine.
+pub(crate) struct CampaignPlan {
+    pub(crate) campaign: Campaign,
+    /// The directory of the campaign file, against which relative paths are resolved.
+    pub(crate) base_dir: PathBuf,
+    pub(super) clock: ClockMode,
+}
+
+/// A cell of a campaign whose runs cannot be planned.
+#[derive(Debug, thiserror::Error)]
+#[error("{workload}: {source}")]
+pub(crate) struct InvalidCellError {
+    workload: String,
+    source: PlanError,
+}
+
+impl CampaignPlan {
+    /// Adapts a campaign to the clock that its runs use.
+    pub(crate) fn new(mut campaign: Campaign, base_dir: PathBuf, clock: ClockMode) -> Self {
+        if !clock.is_virtual() {
+            // Power loss and exploration need virtual time, so they are not drawn.
+            for cell in &mut campaign.cells {
+                let Some(fixed_options) = &mut cell.fixed_options else {
+                    continue;
+                };
+                fixed_options.insert("explore".to_owned());
+                if !fixed_options.contains("nemesis") {
+                    cell.options.nemesis.retain(|fault| {
+                        !fault.definition().is_campaign_default || !fault.needs_virtual_time()
+                    });
+                }
+            }
+        }
+        Self {
+            campaign,
+            base_dir,
+            clock,
+        }
+    }
+
+    /// Returns an error if the options of a cell cannot take effect together. Its runs might not
+    /// notice, because each draws only some of them.
+    pub(crate) fn validate(&self) -> Result<(), InvalidCellError> {
+        let is_virtual = self.clock.is_virtual();
+        for cell in &self.campaign.cells {
+            if cell.control.is_some() {
+                continue;
+            }
+
+            let invalid_cell = |source| InvalidCellError {
+                workload: cell.options.workload.clone(),
+                source,
+            };
+            let plan = Plan::generate(Vec::new(), self.campaign.seed, cell.options.clone())
+                .map_err(invalid_cell)?;
+            if !is_virtual {
+                let scenario = resolve_scenario(&plan.options).expect("the plan has loaded it");
+                plan.validate_for_real_time(scenario, "virtual time is off or unavailable")
+                    .map_err(invalid_cell)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Builds the manifest for `shard`.
+    pub(crate) fn to_manifest(&self, shard: Shard, inputs: Fingerprint) -> Manifest {
+        let cells = self.campaign.cells.iter().map(|cell| Cell {
+            program: cell.program.name.clone(),
+            workload: cell.options.workload.clone(),
+            variant: cell.variant.clone(),
+            control: cell.control,
+            planned: cell.planned_runs,
+            max_failure_rate: cell.program.max_failure_rate.unwrap_or(0.0),
+            has_faults: !cell.options.nemesis.is_empty(),
+        });
+        Manifest {
+            name: self.campaign.name.clone(),
+            plan_hash: inputs.finish(),
+            is_timed: self.campaign.time_limit_minutes.is_some(),
+            cells: cells.collect(),
+            shard,
+            ended: BTreeSet::new(),
+            origin: current_origin(&self.base_dir),
+        }
+    }
+
+    /// Returns the fingerprint of everything that the results depend on, so that those of different
+    /// programs are never mixed. `programs` has the unbuilt program of each cell.
+    pub(crate) fn fingerprint(&self, programs: &[Program], limits: &LimitFlags) -> Fingerprint {
+        let campaign = &self.campaign;
+        let mut fingerprint = Fingerprint::portable();
+        fingerprint.add_value(&(
+            &campaign.name,
+            campaign.seed,
+            campaign.time_limit_minutes.is_some(),
+            campaign.shrink_failures,
+            self.clock.is_virtual(),
+            limits,
+        ));
+        fingerprint.add_environment();
+        custom_model::add_approved(&mut fingerprint);
+
+        for cell in &campaign.cells {
+            // A workload has the absolute path of its model, which differs between clones.
+            let mut key = cell.identity_key();
+            for (index, path) in custom_model::approved_paths().iter().enumerate() {
+                key = key.replace(path, &index.to_string());
+            }
+            fingerprint.add_value(&(key, &cell.program, cell.planned_runs));
+        }
+
+        let mut known_pairs = BTreeSet::new();
+        for (cell, program) in campaign.cells.iter().zip(programs) {
+            let spec = &cell.program;
+            let is_new =
+                known_pairs.insert((&spec.bin, &spec.args, &spec.dir, &cell.options.workload));
+            if is_new {
+                let scenario = resolve_scenario(&cell.options).expect("the campaign has loaded it");
+                add_given_program(&mut fingerprint, program, &scenario.name);
+                add_scenario(&mut fingerprint, scenario);
+            }
+        }
+        fingerprint
+    }
+
+    /// Returns the runs of the manifest's shard, each with its cell. For a campaign with a time
+    /// limit, returns only the first few of each cell.
+    pub(crate) fn list_runs<'a>(&self, manifest: &'a Manifest) -> Vec<(&'a Cell, PlannedRun)> {
+        let max_runs = if manifest.is_timed {
+            MAX_LISTED_TIMED_RUNS
+        } else {
+            usize::MAX
+        };
+
+        let mut runs = Vec::new();
+        for (index, cell) in manifest.cells.iter().enumerate() {
+            let numbers = (0..cell.planned)
+                .filter(|number| manifest.shard.contains(index, *number))
+                .take(max_runs);
+            for number in numbers {
+                runs.push((cell, self.campaign.plan_run(index, number)));
+            }
+        }
+        runs
+    }
+}
+
+/// Returns the current time and the git commit that is checked out in `dir`. CI systems that check
+/// out without git name the commit in a variable.
+fn current_origin(dir: &Path) -> Origin {
+    let git_output = std::process::Command::new("git")
+        .args(["rev-parse", "--verify", "HEAD"])
+        .current_dir(dir)
+        .output();
+    let commit = match git_output {
+        Ok(output) if output.status.success() => {
+            Some(String::from_utf8_lossy(&output.stdout).trim().to_owned())
+        }
+        _ => ["GITHUB_SHA", "CI_COMMIT_SHA"]
+            .iter()
+            .find_map(|variable| std::env::var(variable).ok()),
+    };
+    Origin {
+        date: format!("{:.3}", now().timestamp()),
+        commit,
+    }
+}

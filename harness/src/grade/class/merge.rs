@@ -1,0 +1,155 @@
+//! Combines the shards of a class.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use checker::report::Verdict;
+use results::Exit;
+use results::document::{ClassDocument, GradeDocument, ItemResult, Submission};
+use results::outcome::{
+    CLASS_FILE, CommandOutcome, ResultDocument, submission_dir, write_class_file,
+};
+use results::run_dir::{DirLock, link_tree, remove_tree};
+use sandbox::lookup;
+use workloads::random::Seed;
+
+use super::check_results_dir;
+use crate::error::FatalError;
+use crate::run::store::result_dir;
+
+/// The results of one shard, or of an earlier merge.
+struct ShardResult {
+    dir: PathBuf,
+    class: ClassDocument,
+}
+
+/// Combines the results in `dirs`, which must not be empty, with those that are already in `out`.
+/// Their files are linked. A submission whose shard is missing is listed as not graded. Also
+/// returns the lock on the output directory.
+pub(crate) fn merge(
+    dirs: &[PathBuf],
+    out: Option<PathBuf>,
+) -> Result<(CommandOutcome, DirLock), FatalError> {
+    let earlier_merge = out
+        .iter()
+        .filter(|dir| lookup::exists(dir.join(CLASS_FILE)));
+    let shards = earlier_merge
+        .chain(dirs)
+        .map(|dir| read_shard(dir))
+        .collect::<Result<Vec<_>, _>>()?;
+    let chosen = choose_grades(&shards)?;
+
+    let mut class = shards[0].class.clone();
+    class.settings_hash.clear();
+    class.submissions = chosen
+        .values()
+        .map(|&(_, submission)| submission.clone())
+        .collect();
+    for name in std::mem::take(&mut class.other_shards) {
+        if !chosen.contains_key(name.as_str()) {
+            class.submissions.push(missing_submission(
+                name,
+                &shards[0].class.submissions[0].grade,
+            ));
+        }
+    }
+    class
+        .submissions
+        .sort_by(|left, right| left.name.cmp(&right.name));
+
+    let dir = result_dir(out, &format!("class-{}", class.suite), Seed(0))?;
+    let lock = DirLock::acquire(&dir)?;
+    check_results_dir(&dir)?;
+    write_class_file(&dir, &class)?;
+    for (shard_dir, submission) in chosen.into_values() {
+        let target = submission_dir(&dir, submission);
+        if shard_dir.canonicalize()? != dir.canonicalize()? {
+            remove_tree(&target)?;
+            link_tree(&submission_dir(shard_dir, submission), &target)?;
+        }
+    }
+    Ok((CommandOutcome::open(&dir)?, lock))
+}
+
+fn read_shard(path: &Path) -> Result<ShardResult, FatalError> {
+    let CommandOutcome { dir, document } = CommandOutcome::open(path)?;
+    match document {
+        ResultDocument::Class(class) if !class.submissions.is_empty() => {
+            Ok(ShardResult { dir, class })
+        }
+        _ => {
+            let message = format!("{} is not a result of `grade --all`", path.display());
+            Err(FatalError::new(Exit::BadData, message))
+        }
+    }
+}
+
+/// Returns the most complete grade of each submission, with the directory of its shard.
+fn choose_grades(
+    shards: &[ShardResult],
+) -> Result<BTreeMap<&str, (&Path, &Submission)>, FatalError> {
+    let mut chosen = BTreeMap::new();
+    for ShardResult { dir, class } in shards {
+        if class.plan_hash != shards[0].class.plan_hash {
+            let subject = "the suite, the list of submissions, an option, a variable or the binary";
+            return Err(mismatch_error(&shards[0].dir, dir, subject));
+        }
+
+        for submission in &class.submissions {
+            let best = chosen
+                .entry(submission.name.as_str())
+                .or_insert((dir.as_path(), submission));
+            let (best_dir, best_submission) = *best;
+            if submission.is_finished()
+                && best_submission.is_finished()
+                && submission.grade.inputs_hash != best_submission.grade.inputs_hash
+            {
+                return Err(mismatch_error(
+                    best_dir,
+                    dir,
+                    &format!("the files of {}", submission.name),
+                ));
+            }
+            if rank(submission) > rank(best_submission) {
+                *best = (dir, submission);
+            }
+        }
+    }
+    Ok(chosen)
+}
+
+/// Orders two grades of one submission. If both are complete, a violation outranks a pass, so that
+/// the order of the shards does not matter.
+fn rank(submission: &Submission) -> impl Ord {
+    let grade = &submission.grade;
+    (
+        submission.is_finished(),
+        !grade.is_worth_retrying(),
+        std::cmp::Reverse(grade.points),
+    )
+}
+
+fn mismatch_error(first: &Path, second: &Path, subject: &str) -> FatalError {
+    let message = format!(
+        "{} and {} differ in {subject}. No files were changed.",
+        first.display(),
+        second.display()
+    );
+    FatalError::new(Exit::BadData, message)
+}
+
+/// Returns an ungraded submission with the same items as `example`.
+fn missing_submission(name: String, example: &GradeDocument) -> Submission {
+    let items = example.items.iter().map(|item| ItemResult {
+        cause: "not-run".to_owned(),
+        note: "its shard is missing".to_owned(),
+        visibility: item.visibility.clone(),
+        ..ItemResult::new(&item.id, &item.title, Verdict::Unknown, item.max_points)
+    });
+    let grade = GradeDocument::new(&example.suite, &example.title, &[], items.collect());
+    Submission {
+        name,
+        merged: Vec::new(),
+        grade,
+    }
+}

@@ -1,0 +1,85 @@
+//! Grades one submission of a class, inside a worker process.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use results::document::{GradeDocument, ItemResult};
+use results::run_dir::remove_tree;
+use serde::{Deserialize, Serialize};
+use workloads::suite::Suite;
+
+use super::retention;
+use super::roster::RosterEntry;
+use crate::grade::SuiteSource;
+use crate::grade::layout::SubmissionLayout;
+use crate::grade::worker::{GradeTask, Prepared, Project, Subject};
+use crate::prepare::{PrepareError, Workspace};
+use crate::supervisor::cancellation::RunLimits;
+
+/// One student's files. They are copied to the results, of which only a part is kept.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct ClassSubmission {
+    pub(super) entry: RosterEntry,
+    pub(super) layout: SubmissionLayout,
+}
+
+impl Subject for ClassSubmission {
+    const KIND: &'static str = "submission";
+
+    fn clear(&self, dir: &Path, kept_steps: &[&PathBuf]) -> io::Result<()> {
+        if kept_steps.is_empty() {
+            remove_tree(dir)?;
+            return std::fs::create_dir(dir);
+        }
+
+        for entry in dir.read_dir()? {
+            let path = entry?.path();
+            if !kept_steps.iter().any(|step| step.starts_with(&path)) {
+                remove_tree(&path)?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn prepare<S: SuiteSource>(
+        task: &GradeTask<S, Self>,
+        suite: &Suite,
+        limits: RunLimits,
+    ) -> Result<Prepared, PrepareError> {
+        let Self { entry, layout } = &task.subject;
+        let options = &entry.options;
+        let workspace = Workspace::stage(&entry.uploads, &task.dir, &layout.expected)?;
+        workspace.run_custom_build(options).await?;
+
+        let project = Project {
+            workspace,
+            original: None,
+            layout,
+            options,
+            args: &entry.args,
+        };
+        project.prepare(task, suite, limits).await
+    }
+
+    fn on_item_finish(&self, dir: &Path, items: &[ItemResult]) {
+        retention::limit_while_grading(dir, items);
+    }
+
+    /// Also writes the HTML reports. The parent process writes `grade.json`.
+    fn finish(
+        &self,
+        dir: &Path,
+        mut grade: GradeDocument,
+        prepared: Option<Prepared>,
+    ) -> GradeDocument {
+        if let Some(workspace) = prepared.and_then(|prepared| prepared.workspace)
+            && self.entry.options.build.is_none()
+        {
+            workspace.remove_build_output();
+        }
+
+        grade.bin = vec![self.entry.name.clone()];
+        retention::finish(dir, &grade);
+        grade
+    }
+}

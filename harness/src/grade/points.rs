@@ -1,0 +1,418 @@
+//! Converts results to rows of the grade table: verdict, points and a note.
+
+use std::cmp::Reverse;
+
+use checker::Verdict;
+use checker::report::{AnomalyKind, CheckCategory, Score};
+use results::VerdictDocument;
+use results::document::{
+    GradeDocument, ItemResult, MACHINE_FAILED, MACHINE_OR_PROGRAM, Mismatch, NodeReport,
+};
+use results::quote::escape_and_truncate_end;
+use workloads::suite::transcript::{TranscriptResult, render_side_by_side};
+use workloads::suite::{Item, Suite, transcript};
+
+use crate::prepare::{PrepareError, find_missing_library};
+use crate::program::diagnose::CrashInfo;
+use crate::run::transcript::{Termination, TranscriptRun};
+
+/// Width of the side-by-side diff, in terminal columns.
+const DIFF_COLUMNS: usize = 80;
+/// Maximum length of a line of stderr that a note quotes.
+const MAX_QUOTED_CHARS: usize = 200;
+
+/// Scores a transcript item from its run, or from the error that prevented the run.
+pub(super) fn score_transcript(item: &Item, outcome: Result<TranscriptRun, String>) -> ItemResult {
+    let run = match outcome {
+        Ok(run) => run,
+        Err(error) => return machine_failure(item, format!("could not be run: {error}")),
+    };
+    if matches!(run.termination, Termination::StartFailed(..)) {
+        // The program never started, so do not report its missing output.
+        return ItemResult {
+            cause: "start-failed".to_owned(),
+            note: run.result.note,
+            ..base_result(item, Verdict::Invalid)
+        };
+    }
+
+    let result = run.result;
+    let has_crashed = matches!(run.termination, Termination::Exited(status) if status.is_failure());
+    let mut row = base_result(item, result.verdict);
+    if result.verdict != Verdict::Valid {
+        row.cause = match crash_location(&run.stderr_tail) {
+            Some(location) if has_crashed => location,
+            _ if run.termination == Termination::EndlessLoop => {
+                AnomalyKind::EndlessLoop.to_string()
+            }
+            _ => first_difference(&result),
+        };
+        row.kind = match run.anomaly {
+            Some(kind) => kind.to_string(),
+            None => transcript_failure_kind(&result, has_crashed),
+        };
+        row.stderr_tail = run.stderr_tail;
+    }
+
+    // After a crash, a diff of only missing lines is not informative.
+    if !has_crashed || result.missing.iter().any(|line| line.nearest.is_some()) {
+        row.details = render_side_by_side(&result, DIFF_COLUMNS);
+    }
+
+    ItemResult {
+        weak: result.weak,
+        time_s: run.elapsed.as_secs_f64(),
+        mismatches: result.missing.iter().map(convert_mismatch).collect(),
+        requests: result.requests,
+        note: result.note,
+        ..row
+    }
+}
+
+/// Classifies a failed transcript, so that the same mistake has the same label in every item.
+fn transcript_failure_kind(result: &TranscriptResult, has_crashed: bool) -> String {
+    const UNEXPECTED_OUTPUT: &str = "unexpected-output";
+
+    if has_crashed {
+        return AnomalyKind::Exited.to_string();
+    }
+    let Some(line) = result.missing.first() else {
+        return UNEXPECTED_OUTPUT.to_owned();
+    };
+    let Some(difference) = line.differences.first() else {
+        return AnomalyKind::NoAnswer.to_string();
+    };
+
+    if difference.path.is_empty() {
+        UNEXPECTED_OUTPUT.to_owned()
+    } else if difference.got.is_some() {
+        format!("wrong {}", difference.path)
+    } else {
+        format!("missing {}", difference.path)
+    }
+}
+
+/// Returns the source location of a crash. It identifies the cause even if the message varies.
+fn crash_location(stderr_tail: &[String]) -> Option<String> {
+    CrashInfo::from_stderr(stderr_tail)?.location
+}
+
+/// Describes the first difference from the expected output, without its line number.
+fn first_difference(result: &TranscriptResult) -> String {
+    for line in &result.missing {
+        if let Some(difference) = line.differences.first() {
+            return difference.to_string();
+        }
+    }
+    result.note.clone()
+}
+
+/// Returns the cause of a failed run: the source location of a crash, or the kind of anomaly.
+fn failure_cause(run: &VerdictDocument) -> String {
+    let Some(check) = VerdictDocument::primary_failure(&run.checks) else {
+        return String::new();
+    };
+    let Some(anomaly) = check.anomalies.first() else {
+        return check.name.clone();
+    };
+
+    let has_crashed = |node: &&NodeReport| anomaly.nodes.contains(&node.id) && node.exit.is_some();
+    if check.category == CheckCategory::Crash
+        && let Some(node) = run.nodes.iter().find(has_crashed)
+        && let Some(location) = crash_location(&node.stderr_tail)
+    {
+        return location;
+    }
+    format!("{}: {}", run.workload, anomaly.kind)
+}
+
+fn convert_mismatch(missing: &transcript::MissingLine) -> Mismatch {
+    let differences: Vec<String> = missing
+        .differences
+        .iter()
+        .map(ToString::to_string)
+        .collect();
+    Mismatch {
+        expected: missing.expected.clone(),
+        actual: missing.nearest.as_ref().map(|near| near.text.clone()),
+        difference: differences.join("; "),
+    }
+}
+
+/// The verdict and the note that one run gives its item.
+struct RunScore<'a> {
+    verdict: Verdict,
+    note: String,
+    run: Option<&'a VerdictDocument>,
+}
+
+/// Scores a run item. It passes only if all `planned` runs have the expected verdict. Otherwise it
+/// earns the partial credit of its worst run.
+pub(super) fn score_runs(
+    item: &Item,
+    expect: Verdict,
+    runs: Vec<Result<VerdictDocument, String>>,
+    planned: usize,
+) -> ItemResult {
+    let Some(worst) = worst_run(&runs, expect) else {
+        return unknown_result(item, "no runs were executed".to_owned());
+    };
+    if worst.verdict == Verdict::Valid && runs.len() < planned {
+        return unknown_result(
+            item,
+            format!("stopped after {} of {planned} runs", runs.len()),
+        );
+    }
+
+    let mut row = base_result(item, worst.verdict);
+    row.note = worst.note;
+
+    if worst.verdict == Verdict::Unknown
+        && let Some(cause) = machine_cause(&runs)
+    {
+        row.cause = cause.to_owned();
+    } else if expect != Verdict::Invalid
+        && let Some(run) = worst.run
+    {
+        row.cause = failure_cause(run);
+    }
+
+    if expect == Verdict::Valid {
+        let credits = runs.iter().map(|run| match run {
+            Ok(run) => partial_credit(item, run),
+            Err(_) => 0,
+        });
+        row.points = credits.min().unwrap_or(0);
+    }
+    row.runs = runs.into_iter().filter_map(Result::ok).collect();
+    row
+}
+
+/// Returns the first run with the worst verdict for its item. Prefers one that has a note.
+fn worst_run(runs: &[Result<VerdictDocument, String>], expect: Verdict) -> Option<RunScore<'_>> {
+    runs.iter()
+        .map(|run| {
+            let (verdict, note) = check_expectation(run, expect);
+            RunScore {
+                verdict,
+                note,
+                run: run.as_ref().ok(),
+            }
+        })
+        .min_by_key(|score| (Reverse(score.verdict), score.note.is_empty()))
+}
+
+/// Returns the cause for an item if the machine has spoiled any of its runs, or may have.
+fn machine_cause(runs: &[Result<VerdictDocument, String>]) -> Option<&'static str> {
+    let has_machine_failed = runs.iter().any(|run| match run {
+        Ok(run) => run.machine_failed,
+        Err(_) => true,
+    });
+    if has_machine_failed {
+        Some(MACHINE_FAILED)
+    } else if runs.iter().flatten().any(|run| run.machine_suspected) {
+        Some(MACHINE_OR_PROGRAM)
+    } else {
+        None
+    }
+}
+
+/// Compares a run with the expected verdict. Returns the item's verdict and a possibly empty note.
+fn check_expectation(run: &Result<VerdictDocument, String>, expect: Verdict) -> (Verdict, String) {
+    let run = match run {
+        Ok(run) => run,
+        Err(error) => return (Verdict::Unknown, format!("could not be run: {error}")),
+    };
+    if expect != Verdict::Invalid {
+        return match run.verdict {
+            Verdict::Valid => (Verdict::Valid, valid_run_note(run)),
+            other => (other, run.summary.clone()),
+        };
+    }
+
+    let failed_workload_check = run
+        .checks
+        .iter()
+        .any(|check| check.verdict() == Verdict::Invalid && !check.category.is_basic());
+    match run.verdict {
+        Verdict::Valid => (
+            Verdict::Invalid,
+            "expected to fail, but passed every check".to_owned(),
+        ),
+        Verdict::Unknown => (Verdict::Unknown, run.summary.clone()),
+        Verdict::Invalid if failed_workload_check => (
+            Verdict::Valid,
+            format!("failed as expected: {}", run.summary),
+        ),
+        Verdict::Invalid => (
+            Verdict::Invalid,
+            format!("failed, but not for the expected reason: {}", run.summary),
+        ),
+    }
+}
+
+/// Returns the note of a valid run. It joins the summaries of the measurements and of any check
+/// that warns about a result which Maelstrom would accept.
+fn valid_run_note(run: &VerdictDocument) -> String {
+    let mut summaries = Vec::new();
+    for check in &run.checks {
+        let is_measurement = matches!(check.name.as_str(), "limits" | "bandwidth");
+        if is_measurement || check.stats.contains_key(workloads::MAELSTROM_PASSES) {
+            summaries.push(check.summary.as_str());
+        }
+    }
+    summaries.join(" ")
+}
+
+/// Returns the share of an item's points that a run earns by its scenario's checks. Only a valid
+/// run earns all of them.
+fn partial_credit(item: &Item, run: &VerdictDocument) -> u32 {
+    let (points, max_points) = Score::total(&run.checks);
+    let share = (u64::from(item.points) * u64::from(points) / u64::from(max_points.max(1))) as u32;
+    match run.verdict {
+        Verdict::Valid => item.points,
+        _ => share.min(item.points.saturating_sub(1)),
+    }
+}
+
+/// Scores a nested suite in proportion to its own points, and copies the evidence from its first
+/// failure.
+pub(super) fn score_sub_suite(item: &Item, grade: &GradeDocument) -> ItemResult {
+    let share =
+        u64::from(item.points) * u64::from(grade.points) / u64::from(grade.max_points.max(1));
+    let mut result = base_result(item, grade.verdict);
+
+    let first_failure = grade
+        .items
+        .iter()
+        .find(|inner| inner.verdict != Verdict::Valid);
+    if let Some(failed) = first_failure {
+        let note = match (&grade.start, grade.items.len()) {
+            (Some(start), _) => start.summary.clone(),
+            (None, 1) => failed.note.clone(),
+            (None, _) => format!("{}: {}", failed.id, failed.note),
+        };
+        result = ItemResult {
+            points: u32::try_from(share).unwrap_or(item.points),
+            note,
+            mismatches: failed.mismatches.clone(),
+            requests: failed.requests.clone(),
+            details: failed.details.clone(),
+            stderr_tail: failed.stderr_tail.clone(),
+            runs: failed.runs.clone(),
+            ..result
+        };
+    }
+
+    ItemResult {
+        weak: grade.items.iter().all(|inner| inner.weak),
+        time_s: grade.items.iter().map(|inner| inner.time_s).sum(),
+        items: grade.items.clone(),
+        ..result
+    }
+}
+
+/// Returns the result of an item that was skipped because the startup check failed.
+pub(super) fn start_failure_result(item: &Item, start: &VerdictDocument) -> ItemResult {
+    let result = ItemResult {
+        cause: start.cause().to_owned(),
+        note: format!("not run: {}", start.summary),
+        ..base_result(item, Verdict::Invalid)
+    };
+    excuse_missing_library(item, &result, std::slice::from_ref(start)).unwrap_or(result)
+}
+
+/// Returns an `unknown` result in place of a failure, if the program achieved nothing in `runs`
+/// because a library is not installed.
+pub(super) fn excuse_missing_library(
+    item: &Item,
+    result: &ItemResult,
+    runs: &[VerdictDocument],
+) -> Option<ItemResult> {
+    if result.verdict != Verdict::Invalid || item.is_sub_suite() {
+        return None;
+    }
+
+    let mut stderr_lines = Vec::new();
+    for run in runs.iter().filter(|run| run.stats.ops.ok == 0) {
+        for node in run.nodes.iter().filter(|node| node.exit.is_some()) {
+            stderr_lines.extend(&node.stderr_tail);
+        }
+    }
+    stderr_lines.extend(&result.stderr_tail);
+
+    let line = find_missing_library(stderr_lines)?;
+    let note = format!(
+        "a library is missing: {}. Install it, or list it in the project's dependencies.",
+        escape_and_truncate_end(line, MAX_QUOTED_CHARS)
+    );
+    Some(suspected_machine_failure(item, note))
+}
+
+/// Returns an `unknown` result for an item that could not be run or checked.
+pub(super) fn unknown_result(item: &Item, note: String) -> ItemResult {
+    ItemResult {
+        note,
+        ..base_result(item, Verdict::Unknown)
+    }
+}
+
+/// Returns an `unknown` result for an item that the machine could not run.
+pub(super) fn machine_failure(item: &Item, note: String) -> ItemResult {
+    ItemResult {
+        cause: MACHINE_FAILED.to_owned(),
+        ..unknown_result(item, note)
+    }
+}
+
+/// Returns an `unknown` result for an item that either the machine or the program has spoiled.
+pub(super) fn suspected_machine_failure(item: &Item, note: String) -> ItemResult {
+    ItemResult {
+        cause: MACHINE_OR_PROGRAM.to_owned(),
+        ..unknown_result(item, note)
+    }
+}
+
+fn base_result(item: &Item, verdict: Verdict) -> ItemResult {
+    ItemResult {
+        visibility: item.visibility.clone(),
+        ..ItemResult::new(&item.id, &item.title, verdict, item.points)
+    }
+}
+
+/// Returns the grade for a submission that was not run. Every item gets the same verdict, cause and
+/// note.
+#[must_use]
+pub fn placeholder_grade(
+    suite: &Suite,
+    verdict: Verdict,
+    cause: &str,
+    note: &str,
+) -> GradeDocument {
+    let items = suite.items.iter().map(|item| ItemResult {
+        cause: cause.to_owned(),
+        note: note.to_owned(),
+        ..base_result(item, verdict)
+    });
+    GradeDocument::new(&suite.name, &suite.title, &[], items.collect())
+}
+
+/// Returns the grade for a program that could not be found or built.
+#[must_use]
+pub fn unprepared_grade(suite: &Suite, error: &PrepareError) -> GradeDocument {
+    let items = suite
+        .items
+        .iter()
+        .map(|item| unprepared_result(item, error));
+    GradeDocument::new(&suite.name, &suite.title, &[], items.collect())
+}
+
+/// Returns the result of an item whose program could not be found or built.
+pub(super) fn unprepared_result(item: &Item, error: &PrepareError) -> ItemResult {
+    ItemResult {
+        cause: error.kind.as_str().to_owned(),
+        note: error.message.clone(),
+        stderr_tail: error.output.clone(),
+        ..base_result(item, error.kind.verdict())
+    }
+}

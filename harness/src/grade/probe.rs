@@ -1,0 +1,128 @@
+//! Tries a program on a few requests, to find out whether it implements a workload.
+
+use checker::Verdict;
+use serde_json::Value;
+use workloads::event::{NodeEvent, NodeEventKind};
+use workloads::options::Concurrency;
+use workloads::random::Seed;
+use workloads::{Event, RunOptions, Workload};
+
+use crate::prepare::{PrepareError, PrepareErrorKind};
+use crate::program::Program;
+use crate::run::{RunLocation, RunRequest, run};
+use crate::supervisor::ClockMode;
+use crate::supervisor::cancellation::{Cancellation, RunLimits};
+
+/// The progress of a program in a probe, from worst to best.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum ProbeResult {
+    NotBuilt,
+    /// It did not respond to `init`.
+    NotStarted,
+    Started,
+    /// It completed every kind of operation.
+    Responded,
+    Passed,
+}
+
+/// The settings of probes.
+#[derive(Clone, Copy)]
+pub(super) struct Prober {
+    pub(super) clock: ClockMode,
+    pub(super) limits: RunLimits,
+}
+
+impl Prober {
+    /// Runs one node without faults. The seed is fixed, so that it cannot change the choice.
+    pub(super) async fn probe(
+        self,
+        program: &Program,
+        workload: &Workload,
+    ) -> Result<ProbeResult, PrepareError> {
+        let machine_error =
+            |message: String| PrepareError::new(PrepareErrorKind::MachineFailed, message);
+        let dir = tempfile::tempdir().map_err(|error| machine_error(error.to_string()))?;
+        let request = RunRequest {
+            program: program.clone(),
+            seed: Seed(1),
+            options: RunOptions {
+                workload: workload.options.workload.clone(),
+                workload_text: workload.options.workload_text.clone(),
+                node_count: 1,
+                concurrency: Concurrency::PerNode(2),
+                rate: 30.0,
+                time_limit: 1.0,
+                timeout: 1000,
+                recovery: 2.0,
+                lenient: true,
+                ..RunOptions::default()
+            },
+            location: RunLocation::Exact(dir.path().join("run")),
+            verify: false,
+            clock: self.clock,
+        };
+
+        // Like a build, a probe is interrupted by dropping it.
+        let (_, stop_requests) = tokio::sync::mpsc::channel(1);
+        let mut stop = Cancellation::new(stop_requests, self.limits);
+        let mut is_ready = false;
+        let mut on_event = |event: &Event| {
+            if let Event::Node(NodeEvent { kind, .. }) = event {
+                is_ready |= matches!(kind, NodeEventKind::Ready);
+            }
+        };
+        let document = run(&request, &mut on_event, &mut stop)
+            .await
+            .map_err(|error| machine_error(error.to_string()))?;
+
+        if document.machine_failed {
+            return Err(machine_error(document.summary));
+        }
+        if document.is_worth_retrying() {
+            return Err(PrepareError::new(
+                PrepareErrorKind::MachineOrProgram,
+                document.summary,
+            ));
+        }
+
+        let op_counts = &document.stats.by_f;
+        if !is_ready {
+            Ok(ProbeResult::NotStarted)
+        } else if op_counts.is_empty() || op_counts.values().any(|counts| counts.ok == 0) {
+            Ok(ProbeResult::Started)
+        } else if document.verdict == Verdict::Valid {
+            Ok(ProbeResult::Passed)
+        } else {
+            Ok(ProbeResult::Responded)
+        }
+    }
+}
+
+/// Returns text that the sources of any attempt at `workload` contain: the type of a request in
+/// quotes, or that of its response. Too many workloads have a `read`.
+pub(super) fn keywords(workload: &Workload) -> Vec<String> {
+    let mut keywords = Vec::new();
+    for rpc in workload.rpcs() {
+        if let Ok(body) = serde_json::from_slice::<Value>(rpc.request.as_bytes())
+            && let Some(kind) = body["type"].as_str()
+            && !matches!(kind, "read" | "init")
+        {
+            keywords.push(format!("\"{kind}\""));
+            keywords.push(format!("{kind}_ok"));
+        }
+    }
+    keywords
+}
+
+/// Returns the subcommands with which a single program may select `workload`.
+pub(super) fn subcommands(workload: &Workload) -> Vec<String> {
+    let name = workload.name.as_str();
+    let singular = name.trim_end_matches('s');
+    let long_words = name.split('-').filter(|word| word.len() > 2);
+
+    let mut subcommands = vec![name.to_owned(), singular.to_owned()];
+    subcommands.extend(long_words.map(str::to_owned));
+    subcommands.push(name.replace('-', "_"));
+    subcommands.dedup();
+    subcommands
+}

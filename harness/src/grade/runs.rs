@@ -1,0 +1,171 @@
+//! Grades an item of kind `run`, with no more work than its score needs.
+
+use std::io::ErrorKind;
+use std::time::Instant;
+
+use checker::report::{AnomalyKind, Verdict};
+use results::document::{ItemResult, VerdictDocument};
+use workloads::resolve_scenario;
+use workloads::suite::{Item, RunItem};
+
+use super::{Grader, layout, points};
+use crate::prepare::scenario::InstallError;
+use crate::run::{RunError, RunLocation, RunRequest, calibrate, reuse_run, run};
+
+/// The shortest time limit for an exploring item that runs in real time instead. Such items are
+/// brief, and on a busy machine they would end before each kind of request was sent.
+const MIN_REAL_TIME_LIMIT_S: f64 = 2.0;
+
+impl Grader<'_> {
+    /// Runs an item with each of its seeds, until its score is certain.
+    pub(super) async fn grade_runs(&mut self, item: &Item, run_item: &RunItem) -> ItemResult {
+        #[expect(clippy::disallowed_methods, reason = "wall time is reported")]
+        let start_time = Instant::now();
+        let seeds = run_item.seeds.expand(self.request.seed);
+        let Some(program) = self.request.program_for(item) else {
+            return self.request.result_without_program(item);
+        };
+        if let Some(dir) = &program.cluster_dir
+            && let Err(error) = layout::check_files(item, dir, program.has_bin())
+        {
+            return points::unprepared_result(item, &error);
+        }
+
+        if self.request.suite.calibrate && self.timing.is_none() {
+            let measurement =
+                calibrate(&program, &run_item.options, self.request.clock, self.stop).await;
+            let timing = match measurement {
+                Ok(timing) => timing.unwrap_or_default(),
+                Err(error) => return points::suspected_machine_failure(item, error.to_string()),
+            };
+            self.observer.on_calibration(timing);
+            self.timing = Some(timing);
+        }
+
+        let stops_early = is_all_or_nothing(run_item);
+        let timing = self.timing.unwrap_or_default();
+        let mut options = timing.apply(&run_item.options, |_| false);
+        options.stop_on_violation |= stops_early;
+
+        let dir = self.request.dir.join(&item.id);
+        let mut runs = Vec::new();
+        let mut warning = None;
+        for seed in &seeds {
+            let run_dir = match seeds.len() {
+                1 => dir.clone(),
+                _ => dir.join(seed.to_string()),
+            };
+            let request = RunRequest {
+                program: program.clone(),
+                seed: *seed,
+                options: options.clone(),
+                location: RunLocation::Exact(run_dir),
+                verify: self.request.verify,
+                clock: self.request.clock,
+            };
+            let result = self.run_with_fallback(request, &mut warning).await;
+            // A submission can put a link or a file in the way of the scenario's own files.
+            if let Err(error @ RunError::Install(InstallError::Copy { source, .. })) = &result
+                && source.kind() != ErrorKind::StorageFull
+            {
+                return points::suspected_machine_failure(item, error.to_string());
+            }
+
+            let has_failed = run_item.expect == Verdict::Valid
+                && result
+                    .as_ref()
+                    .is_ok_and(|run| run.verdict == Verdict::Invalid);
+            // After an infinite loop, each further seed costs seconds.
+            let has_looped = result.as_ref().is_ok_and(has_infinite_loop);
+            runs.push(result.map_err(|error| error.to_string()));
+            if self.interrupted || (has_failed && (stops_early || has_looped)) {
+                break;
+            }
+        }
+
+        let mut result = points::score_runs(item, run_item.expect, runs, seeds.len());
+        result.time_s = start_time.elapsed().as_secs_f64();
+        if let Some(warning) = warning
+            && result.verdict == Verdict::Valid
+        {
+            result.note = warning;
+        }
+        result
+    }
+
+    /// Executes a run. Falls back to the fair schedule, and sets `warning`, if this machine cannot
+    /// explore, or if exploration fails a lenient run. A failure that remains is not a race.
+    async fn run_with_fallback(
+        &mut self,
+        mut request: RunRequest,
+        warning: &mut Option<String>,
+    ) -> Result<VerdictDocument, RunError> {
+        if request.options.explore.is_none() {
+            return self.run_or_reuse(request).await;
+        }
+
+        if request.clock.is_virtual() {
+            let explored = self.run_or_reuse(request.clone()).await?;
+            if explored.verdict == Verdict::Valid || !request.options.lenient || self.interrupted {
+                if !explored.warnings.is_empty() {
+                    *warning = Some(format!("Note: {}.", explored.warnings.join("; ")));
+                }
+                return Ok(explored);
+            }
+            // The next run replaces its files.
+            self.finished_runs
+                .retain(|(_, run)| run.run_dir != explored.run_dir);
+            *warning = Some(format!(
+                "Warning: passed only without thread switches, and --strict shows why. {}",
+                explored.summary
+            ));
+        } else {
+            let time_limit = request.options.time_limit.max(MIN_REAL_TIME_LIMIT_S);
+            request.options.time_limit = time_limit;
+            *warning = Some(format!(
+                "Warning: threads are explored only in virtual time. This item ran in real time, \
+                 with a time limit of {time_limit} s."
+            ));
+        }
+
+        request.options.explore = None;
+        self.run_or_reuse(request).await
+    }
+
+    /// Executes a run, unless an earlier item has recorded the same events.
+    async fn run_or_reuse(&mut self, request: RunRequest) -> Result<VerdictDocument, RunError> {
+        for (earlier_request, earlier) in &self.finished_runs {
+            if let Some(document) = reuse_run(earlier_request, earlier, &request) {
+                return Ok(document);
+            }
+        }
+
+        let observer = &mut *self.observer;
+        self.stop.limits.has_looped = self.looping_programs.contains(&request.program);
+        let result = run(&request, &mut |event| observer.on_event(event), self.stop).await;
+        self.stop.limits.has_looped = false;
+
+        let document = result?;
+        self.interrupted = document.interrupted;
+        if has_infinite_loop(&document) {
+            self.looping_programs.push(request.program.clone());
+        }
+        self.finished_runs.push((request, document.clone()));
+        Ok(document)
+    }
+}
+
+/// Returns whether any violation costs all points of an item. The checks of a scenario give partial
+/// credit, and an expected failure must have the right cause.
+fn is_all_or_nothing(item: &RunItem) -> bool {
+    item.expect == Verdict::Valid
+        && resolve_scenario(&item.options)
+            .is_ok_and(|scenario| scenario.checks.iter().all(|check| check.points == 0))
+}
+
+fn has_infinite_loop(run: &VerdictDocument) -> bool {
+    run.checks
+        .iter()
+        .flat_map(|check| &check.anomalies)
+        .any(|anomaly| anomaly.kind == AnomalyKind::EndlessLoop)
+}

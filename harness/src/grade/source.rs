@@ -1,0 +1,46 @@
+//! The inputs from which a [`GradeRequest`] is built, in a form that can be sent to a worker.
+
+use std::path::PathBuf;
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use workloads::random::Seed;
+use workloads::suite::Suite;
+
+use super::GradeRequest;
+use crate::error::FatalError;
+use crate::prepare::BuildOptions;
+use crate::program::Program;
+use crate::supervisor::ClockMode;
+
+/// The programs to grade, and the settings to run them with.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct GradeTarget {
+    /// The program given by `--bin`.
+    pub(crate) program: Option<Program>,
+    /// The directory given by `--dir`. Contains the programs of a cluster, and any program that a
+    /// suite item names in its `program` key.
+    pub(crate) dir: Option<PathBuf>,
+    /// Whether `program` takes the place of the background processes of scenarios.
+    pub(crate) replaces_commands: bool,
+    pub(crate) seed: Seed,
+    pub(crate) clock: ClockMode,
+    pub(crate) verify: bool,
+    pub(crate) build: BuildOptions,
+}
+
+/// A reference to a suite, which each process loads by itself.
+pub(crate) trait SuiteSource: Clone + Serialize + DeserializeOwned {
+    /// Returns the name or path of the suite.
+    fn name(&self) -> &str;
+
+    /// Loads the suite.
+    fn load(&self) -> Result<Suite, FatalError>;
+
+    /// Returns the command line that grades `target`.
+    fn command(&self, target: &GradeTarget) -> String;
+
+    /// Builds the request for grading `target` against the loaded `suite`. The caller must set its
+    /// `dir`. Fails if the target lacks a program or directory that an item needs.
+    fn request(&self, suite: &Suite, target: &GradeTarget) -> Result<GradeRequest, FatalError>;
+}

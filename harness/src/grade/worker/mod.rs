@@ -1,0 +1,178 @@
+//! Grades each submission in a confined worker, alone or as part of a class.
+//!
+//! - `access`: the paths that the worker needs.
+//! - `notices`: the progress that the worker reports.
+//! - `queue`: replaces workers that die, and retries after faults of the machine.
+//! - `project`: finds and builds the programs of a submission.
+//! - `given`: the subject of a single `grade`.
+
+mod access;
+mod given;
+mod notices;
+mod project;
+mod queue;
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use results::Exit;
+use results::document::{GradeDocument, ItemResult};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use workloads::suite::Suite;
+
+use super::{GradeRequest, GradeTarget, StepOutcome, SuiteSource, grade, unprepared_grade};
+use crate::error::FatalError;
+use crate::os::deadline;
+use crate::prepare::{PrepareError, PrepareErrorKind, Workspace};
+use crate::program::sandbox_policy::{Trust, WorkerAccess};
+use crate::supervisor::cancellation::{Cancellation, RunLimits};
+use crate::workers::{Executor, Task, inputs};
+pub(crate) use access::{given_access, submission_access, suite_access};
+pub(crate) use given::GivenProgram;
+pub(crate) use notices::GradeNotice;
+use notices::NoticeSender;
+pub(crate) use project::Project;
+pub(crate) use queue::{GradeListener, grade_all};
+
+/// A subject whose programs have been found and built.
+pub(crate) struct Prepared {
+    pub(crate) request: GradeRequest,
+    /// The copy that the programs run from, if it is needed later.
+    pub(crate) workspace: Option<Workspace>,
+    /// A reason why the chosen program may not be the one that its author meant.
+    doubt: Option<String>,
+}
+
+/// The origin of the programs to grade, which also decides what is kept of the results in `dir`.
+pub(crate) trait Subject: Clone + Serialize + DeserializeOwned {
+    /// The name by which a worker recognizes the type of its task.
+    const KIND: &'static str;
+
+    /// Removes the files of an earlier attempt, except those of `kept_steps`. Runs in the parent.
+    fn clear(&self, _dir: &Path, _kept_steps: &[&PathBuf]) -> io::Result<()> {
+        Ok(())
+    }
+
+    /// Finds and builds the programs.
+    async fn prepare<S: SuiteSource>(
+        task: &GradeTask<S, Self>,
+        suite: &Suite,
+        limits: RunLimits,
+    ) -> Result<Prepared, PrepareError>;
+
+    /// Is called after each item, with all results so far.
+    fn on_item_finish(&self, _dir: &Path, _items: &[ItemResult]) {}
+
+    /// Returns the final form of the grade.
+    fn finish(
+        &self,
+        _dir: &Path,
+        grade: GradeDocument,
+        _prepared: Option<Prepared>,
+    ) -> GradeDocument {
+        grade
+    }
+}
+
+/// The parameters for grading one subject.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct GradeTask<S, P> {
+    pub(crate) suite: S,
+    pub(crate) target: GradeTarget,
+    pub(crate) subject: P,
+    /// The directory of the results.
+    pub(crate) dir: PathBuf,
+    /// Whether someone other than the user wrote the programs. They then see neither the reference
+    /// nodes nor the files of the suite.
+    pub(crate) is_submission: bool,
+    /// Whether the parent shows the progress within runs.
+    pub(crate) is_watched: bool,
+    /// The steps that earlier attempts have settled, by directory.
+    pub(crate) steps: BTreeMap<PathBuf, StepOutcome>,
+    #[serde(skip)]
+    pub(crate) access: WorkerAccess,
+}
+
+impl<S: SuiteSource, P: Subject> Task for GradeTask<S, P> {
+    const KIND: &'static str = P::KIND;
+    type Notice = GradeNotice;
+    type Output = GradeDocument;
+
+    fn access(&self) -> Option<&WorkerAccess> {
+        Some(&self.access)
+    }
+
+    fn hidden_paths(&self) -> Vec<PathBuf> {
+        if self.is_submission {
+            inputs::read_files()
+        } else {
+            Vec::new()
+        }
+    }
+
+    fn execute(self, _: &Path, executor: &mut Executor) -> Result<GradeDocument, FatalError> {
+        if self.is_submission {
+            Trust::Submission.install();
+        }
+        executor.block_on(async |stop| self.grade(stop).await)
+    }
+}
+
+impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
+    async fn grade(&self, stop: &mut Cancellation) -> Result<GradeDocument, FatalError> {
+        // Runs and builds announce their own limits. This one covers the work around them.
+        let wall_limit = stop.limits.wall_limit(0.0);
+        deadline::start_step(wall_limit);
+        let suite = self.suite.load()?;
+        let mut prepared = tokio::select! {
+            prepared = P::prepare(self, &suite, stop.limits) => {
+                PrepareError::check_lookups().and(prepared)
+            }
+            cause = stop.cancelled() => {
+                return Err(FatalError::new(Exit::Terminated, cause.to_string()));
+            }
+        };
+
+        let document = match &mut prepared {
+            Ok(Prepared { request, doubt, .. }) => {
+                request.dir.clone_from(&self.dir);
+                let document = grade(request, &mut NoticeSender::new(self), stop).await;
+                match doubt {
+                    // A wrong guess must not become the student's score.
+                    Some(reason) if document.score() == Some(0) && !document.interrupted => {
+                        let error = PrepareError::new(PrepareErrorKind::AmbiguousProgram, reason);
+                        unprepared_grade(&suite, &error)
+                    }
+                    _ => document,
+                }
+            }
+            Err(error) => unprepared_grade(&suite, error),
+        };
+
+        deadline::start_step(wall_limit.saturating_mul(suite.items.len() as u32));
+        let document = self.subject.finish(&self.dir, document, prepared.ok());
+        match PrepareError::check_lookups() {
+            Ok(()) => Ok(document),
+            Err(error) => Ok(unprepared_grade(&suite, &error)),
+        }
+    }
+
+    /// Builds the request for grading `target`, whose programs have been found.
+    pub(super) fn request(
+        &self,
+        suite: &Suite,
+        target: &GradeTarget,
+    ) -> Result<GradeRequest, PrepareError> {
+        let mut request = self
+            .suite
+            .request(suite, target)
+            .map_err(|error| PrepareError::new(PrepareErrorKind::NoProgram, error.message))?;
+        request.replay = self.suite.command(&GradeTarget {
+            dir: request.programs_dir.clone(),
+            ..target.clone()
+        });
+        Ok(request)
+    }
+}

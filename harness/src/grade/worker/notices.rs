@@ -1,0 +1,95 @@
+//! The progress that a grading worker reports to its parent.
+
+use std::path::{Path, PathBuf};
+
+use results::document::ItemResult;
+use serde::{Deserialize, Serialize};
+use workloads::Event;
+use workloads::campaign::Timing;
+use workloads::event::NodeEventKind;
+use workloads::suite::Item;
+
+use super::{GradeTask, Subject};
+use crate::grade::{GradeObserver, StepOutcome, SuiteSource};
+use crate::workers::{RunStatus, send_notice};
+
+/// A call of a [`GradeObserver`], as a message.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum GradeNotice {
+    StepStart(PathBuf),
+    StepFinish(Option<Box<ItemResult>>),
+    /// The item with this ID starts.
+    ItemStart(String),
+    /// The status line of the current run.
+    Status(String),
+    /// The description of a node's problem.
+    Problem(String),
+    Calibration(Timing),
+    ItemFinish(Box<ItemResult>),
+}
+
+/// The observer in a worker.
+pub(super) struct NoticeSender<'a, S, P> {
+    task: &'a GradeTask<S, P>,
+    status: RunStatus,
+    items: Vec<ItemResult>,
+}
+
+impl<'a, S: SuiteSource, P: Subject> NoticeSender<'a, S, P> {
+    pub(super) fn new(task: &'a GradeTask<S, P>) -> Self {
+        Self {
+            task,
+            status: RunStatus::default(),
+            items: Vec::new(),
+        }
+    }
+
+    fn send(notice: GradeNotice) {
+        send_notice::<GradeTask<S, P>>(notice);
+    }
+}
+
+impl<S: SuiteSource, P: Subject> GradeObserver for NoticeSender<'_, S, P> {
+    fn on_step_start(&mut self, dir: &Path) -> Option<StepOutcome> {
+        let earlier = self.task.steps.get(dir).cloned();
+        if earlier.is_none() {
+            Self::send(GradeNotice::StepStart(dir.to_owned()));
+        }
+        earlier
+    }
+
+    fn on_step_finish(&mut self, result: Option<&ItemResult>) {
+        Self::send(GradeNotice::StepFinish(result.cloned().map(Box::new)));
+    }
+
+    fn on_item_start(&mut self, item: &Item) {
+        self.status = RunStatus::default();
+        Self::send(GradeNotice::ItemStart(item.id.clone()));
+    }
+
+    fn on_event(&mut self, event: &Event) {
+        if !self.task.is_watched {
+            return;
+        }
+        if let Event::Node(node) = event
+            && matches!(node.kind, NodeEventKind::Problem(_))
+        {
+            Self::send(GradeNotice::Problem(node.describe()));
+        }
+        if let Some(status) = self.status.on_event(event) {
+            Self::send(GradeNotice::Status(status));
+        }
+    }
+
+    fn on_calibration(&mut self, timing: Timing) {
+        Self::send(GradeNotice::Calibration(timing));
+    }
+
+    fn on_item_finish(&mut self, result: &ItemResult) {
+        self.items.push(result.clone());
+        self.task
+            .subject
+            .on_item_finish(&self.task.dir, &self.items);
+        Self::send(GradeNotice::ItemFinish(Box::new(result.clone())));
+    }
+}

@@ -1,0 +1,188 @@
+//! Runs grading workers until every subject has a grade.
+//!
+//! A worker that dies costs only the step that it was running, because a new worker continues
+//! after that step. Steps that the machine may have spoiled are tried once more at the end, alone,
+//! because another submission may have used up the disk, the memory or the CPU.
+
+use std::collections::VecDeque;
+use std::os::unix::process::ExitStatusExt;
+use std::path::{Path, PathBuf};
+
+use nix::libc::SIGKILL;
+use results::document::{GradeDocument, MACHINE_FAILED, MACHINE_OR_PROGRAM};
+use results::quote::escape_and_truncate_end;
+use results::run_dir::remove_tree;
+use workloads::suite::Suite;
+
+use super::{GradeNotice, GradeTask, Subject};
+use crate::error::FatalError;
+use crate::grade::{StepOutcome, SuiteSource};
+use crate::workers::{Batch, Executor, MAX_SUMMARY_CHARS, TaskResult, WorkerError, WorkerLimit};
+
+/// The `cause` of an item that used more memory or disk space than a whole worker may.
+const RESOURCE_LIMIT: &str = "resource-limit";
+
+/// Receives the progress and the grades of the tasks, which it knows by their indices.
+pub(crate) trait GradeListener {
+    /// Receives a notice. If an item is tried again, its notices repeat.
+    fn on_notice(&mut self, _notice: GradeNotice) {}
+
+    /// Receives the final grade, or a partial one after a signal.
+    fn on_grade(&mut self, index: usize, grade: GradeDocument) -> Result<(), FatalError>;
+}
+
+/// Grades `tasks` against `suite`. Their results are in or below `dir`.
+pub(crate) fn grade_all<S: SuiteSource, P: Subject>(
+    tasks: Vec<GradeTask<S, P>>,
+    suite: &Suite,
+    dir: &Path,
+    listener: &mut dyn GradeListener,
+    executor: &mut Executor,
+) -> Result<(), FatalError> {
+    let mut queue = GradeQueue {
+        pending: (0..tasks.len()).collect(),
+        retries: VecDeque::new(),
+        is_retrying: false,
+        current_steps: vec![None; tasks.len()],
+        tasks,
+        suite,
+        listener,
+    };
+    executor.run_batch(dir, &mut queue)
+}
+
+struct GradeQueue<'a, S, P> {
+    tasks: Vec<GradeTask<S, P>>,
+    /// The step that the worker of each task is running.
+    current_steps: Vec<Option<PathBuf>>,
+    pending: VecDeque<usize>,
+    retries: VecDeque<usize>,
+    is_retrying: bool,
+    suite: &'a Suite,
+    listener: &'a mut dyn GradeListener,
+}
+
+impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
+    type Task = GradeTask<S, P>;
+    /// The index of the task.
+    type Tag = usize;
+
+    fn next_task(&mut self, is_idle: bool) -> Result<Option<(usize, Self::Task)>, FatalError> {
+        loop {
+            if self.pending.is_empty() && is_idle {
+                self.is_retrying = true;
+                if let Some(index) = self.retries.pop_front() {
+                    self.pending.push_back(index);
+                }
+            }
+            let Some(index) = self.pending.pop_front() else {
+                return Ok(None);
+            };
+
+            let task = &self.tasks[index];
+            let kept_steps: Vec<&PathBuf> = task.steps.keys().collect();
+            match task.subject.clear(&task.dir, &kept_steps) {
+                Ok(()) => return Ok(Some((index, task.clone()))),
+                Err(error) => self.on_finish(index, Err(error.into()))?,
+            }
+        }
+    }
+
+    fn on_notice(&mut self, &index: &usize, notice: GradeNotice) {
+        match notice {
+            GradeNotice::StepStart(dir) => self.current_steps[index] = Some(dir),
+            GradeNotice::StepFinish(result) => {
+                let current_step = self.current_steps[index].take();
+                if let Some(step) = current_step
+                    && let Some(result) = result
+                {
+                    self.tasks[index]
+                        .steps
+                        .insert(step, StepOutcome::Finished(result));
+                }
+            }
+            other => self.listener.on_notice(other),
+        }
+    }
+
+    fn on_finish(
+        &mut self,
+        index: usize,
+        result: TaskResult<Self::Task>,
+    ) -> Result<(), FatalError> {
+        let task = &mut self.tasks[index];
+        let current_step = self.current_steps[index].take();
+        let grade = match (result, current_step) {
+            (Ok(grade), _) => grade,
+            (Err(error), Some(step)) => {
+                // The files are incomplete, and may be what has reached the limit.
+                let _ = remove_tree(&step);
+                task.steps.insert(step, aborted_by(&error));
+                self.pending.push_front(index);
+                return Ok(());
+            }
+            // Even if every item has a result, only a worker can complete the grade.
+            (Err(error), None) if !self.is_retrying && is_worth_retrying(&aborted_by(&error)) => {
+                self.retry_later(index);
+                return Ok(());
+            }
+            (Err(error), None) => task.grade_without_worker(self.suite, &aborted_by(&error)),
+        };
+
+        if grade.is_worth_retrying() && !grade.interrupted && !self.is_retrying {
+            self.retry_later(index);
+            return Ok(());
+        }
+        task.steps.clear();
+        self.listener.on_grade(index, grade)
+    }
+}
+
+impl<S, P> GradeQueue<'_, S, P> {
+    /// Queues a task again, and forgets the steps that the machine may have spoiled.
+    fn retry_later(&mut self, index: usize) {
+        let steps = &mut self.tasks[index].steps;
+        steps.retain(|_, outcome| !is_worth_retrying(outcome));
+        self.retries.push_back(index);
+    }
+}
+
+impl<S, P: Subject> GradeTask<S, P> {
+    /// Returns the grade for a worker that has died outside of any step.
+    fn grade_without_worker(&self, suite: &Suite, failure: &StepOutcome) -> GradeDocument {
+        let items = suite.items.iter().map(|item| {
+            let outcome = self.steps.get(&self.dir.join(&item.id)).unwrap_or(failure);
+            outcome.clone().into_result(item)
+        });
+        let grade = GradeDocument::new(&suite.name, &suite.title, &[], items.collect());
+        // The files may have killed the worker, so this process must not read them for a report.
+        let _ = self.subject.clear(&self.dir, &[]);
+        self.subject.finish(&self.dir, grade, None)
+    }
+}
+
+/// Decides who is to blame for the death of a worker.
+fn aborted_by(error: &WorkerError) -> StepOutcome {
+    let cause = match error {
+        WorkerError::Io(_) => MACHINE_FAILED,
+        WorkerError::Failed { status, .. } if status.signal() == Some(SIGKILL) => MACHINE_FAILED,
+        // A program may have found a way to crash or to hang the harness.
+        WorkerError::Failed { .. } | WorkerError::Limit(WorkerLimit::Deadline) => {
+            MACHINE_OR_PROGRAM
+        }
+        // Any process on the machine may be responsible.
+        WorkerError::Limit(WorkerLimit::Headroom) => MACHINE_OR_PROGRAM,
+        WorkerError::Limit(WorkerLimit::Memory(_) | WorkerLimit::Disk(_)) => RESOURCE_LIMIT,
+    };
+    StepOutcome::Aborted {
+        cause: cause.to_owned(),
+        note: escape_and_truncate_end(&error.to_string(), MAX_SUMMARY_CHARS),
+    }
+}
+
+fn is_worth_retrying(outcome: &StepOutcome) -> bool {
+    match outcome {
+        StepOutcome::Finished(result) => result.is_worth_retrying(),
+        StepOutcome::Aborted { cause, .. } => cause != RESOURCE_LIMIT,
+    }
+}

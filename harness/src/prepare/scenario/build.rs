@@ -1,0 +1,224 @@
+//! Runs the `build` and `[[prepare]]` commands of one root directory.
+//!
+//! They run in the cache of built programs, so the items of a suite and the runs of a campaign
+//! share the result, and a replay runs the same executables. `[[prepare]]` runs in virtual time if
+//! the run does, so that its result is the same in every cache.
+
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use results::quote::escape_and_truncate_end;
+use results::run_dir::{PROGRAMS_DIR, remove_tree};
+use workloads::event::{OutputTail, Symptom};
+
+use super::inputs::cache_key;
+use super::programs::Programs;
+use super::steps::{Step, StepKind, assign_seeds, find_steps};
+use super::{NOMINAL_DURATION_S, Root, staging};
+use crate::prepare::build::{
+    BuildCommand, Builder, CacheEntry, CommandError, CommandFailure, Dependencies, find_excuse,
+};
+use crate::prepare::copy_tree;
+use crate::program::Program;
+use crate::program::diagnose::StopReason;
+use crate::program::sandbox_policy::builds_offline;
+use crate::supervisor::ClockMode;
+use crate::supervisor::cancellation::Cancellation;
+
+/// The directory of the logs in a cache entry.
+const LOGS_DIR: &str = "logs";
+/// Maximum length of the reason why the machine may have made a build fail.
+const MAX_EXCUSE_CHARS: usize = 400;
+
+/// A step that did not succeed.
+pub(super) struct FailedStep {
+    pub(super) process: usize,
+    pub(super) error: BuildError,
+}
+
+/// The reason why a step did not succeed.
+pub(super) enum BuildError {
+    /// The step failed.
+    Failed(Box<Symptom>),
+    /// The run was stopped during the step.
+    Stopped(StopReason),
+}
+
+/// The cache entry of a root directory.
+pub(super) struct BuiltTree {
+    pub(super) output: staging::BuildOutput,
+    pub(super) logs_dir: PathBuf,
+    /// A line for each source of nondeterminism in a `[[prepare]]` command.
+    pub(super) level_reasons: String,
+    /// The lock of a project's entry. The directories of several nodes may share an entry, so
+    /// theirs are released at once.
+    _lock: Option<CacheEntry>,
+    pub(super) failed_step: Option<FailedStep>,
+}
+
+/// Runs the steps of `root`, unless their result is in the cache. Returns `None` if it has none.
+///
+/// The roots of a run share `project_hash`.
+pub(super) async fn build(
+    programs: &Programs<'_>,
+    root: Root,
+    clock: ClockMode,
+    project_hash: &OnceCell<String>,
+    stop: &mut Cancellation,
+) -> io::Result<Option<BuiltTree>> {
+    let mut steps = find_steps(programs, root);
+    if steps.is_empty() {
+        return Ok(None);
+    }
+    let source = programs.source_of(root);
+    let files = input_files(programs, root, &steps);
+    if clock.is_virtual() {
+        assign_seeds(&mut steps, &files, programs.project());
+    }
+
+    let key = cache_key(programs, root, &steps, &files, project_hash);
+    let entry = CacheEntry::lock(&key)?;
+    let dir = entry.dir.join(PROGRAMS_DIR);
+    let logs_dir = entry.dir.join(LOGS_DIR);
+    let mut level_reasons = String::new();
+    let mut failed_step = None;
+    if let Some(cached_reasons) = entry.load_or_clear()? {
+        level_reasons = cached_reasons;
+        entry.save(&level_reasons)?;
+    } else {
+        fs::create_dir_all(&logs_dir)?;
+        fs::create_dir_all(&dir)?;
+        if let Some(source) = source
+            && let Err(error) = copy_tree(source, &dir)
+        {
+            // An unreadable project gets a new entry each time.
+            let _ = remove_tree(&entry.dir);
+            return Err(error);
+        }
+        staging::write_files(programs, root, &files, &dir)?;
+
+        let result = run_steps(programs, &steps, &entry.dir, &mut level_reasons, stop).await;
+        failed_step = result.err();
+
+        // After an edit in the meantime, the entry may not have the files that its key stands for.
+        if failed_step.is_none()
+            && cache_key(programs, root, &steps, &files, &OnceCell::new()) == key
+        {
+            entry.save(&level_reasons)?;
+        }
+    }
+
+    Ok(Some(BuiltTree {
+        output: staging::BuildOutput {
+            dir,
+            files: files.into_keys().collect(),
+        },
+        logs_dir,
+        level_reasons,
+        _lock: source.is_some().then_some(entry),
+        failed_step,
+    }))
+}
+
+/// Returns the files of the scenario that `steps` may read, by path.
+fn input_files(programs: &Programs<'_>, root: Root, steps: &[Step]) -> BTreeMap<String, String> {
+    let mut files = programs.files(root);
+    // Go reads no input files except sources, so scenarios with different ones share its builds.
+    if steps.iter().all(|step| step.kind == StepKind::GoBuild) {
+        files.retain(|path, _| path.ends_with(".go") || path.ends_with("go.mod"));
+    }
+    files.retain(|path, _| !staging::is_in_copy(programs.scenario, path));
+    files
+}
+
+/// Runs `steps` in the cache entry `entry`, until one does not succeed.
+async fn run_steps(
+    programs: &Programs<'_>,
+    steps: &[Step],
+    entry: &Path,
+    level_reasons: &mut String,
+    stop: &mut Cancellation,
+) -> Result<(), FailedStep> {
+    let root = entry.join(PROGRAMS_DIR);
+    let logs_dir = entry.join(LOGS_DIR);
+    let cpu_limit = stop.limits.cpu_limit(NOMINAL_DURATION_S);
+    let builder = Builder::new(&root, entry, programs.project().is_some_and(builds_offline));
+
+    for step in steps {
+        let dir = match &step.program.dir {
+            Some(dir) => root.join(dir),
+            None => root.clone(),
+        };
+        let dependencies = match step.kind {
+            StepKind::GoBuild => Dependencies::Go(dir.clone()),
+            StepKind::Build | StepKind::Prepare => Dependencies::Declared,
+        };
+        let command = BuildCommand {
+            program: Program {
+                dir: Some(dir),
+                folder: Some(root.clone()),
+                ..step.program.clone()
+            },
+            name: &step.log_name(programs.layout),
+            logs_dir: &logs_dir,
+            cpu_limit,
+        };
+
+        let execution = async {
+            let Some(seed) = step.seed else {
+                return builder.run(command, Some(&dependencies)).await;
+            };
+            for reason in builder.run_in_virtual_time(&command, seed).await? {
+                *level_reasons += &format!("a [[prepare]] command {reason}\n");
+            }
+            Ok(())
+        };
+        let result = tokio::select! {
+            result = execution => result.map_err(|error| BuildError::new(step, error)),
+            reason = stop.cancelled() => Err(BuildError::Stopped(reason)),
+        };
+        result.map_err(|error| FailedStep {
+            process: step.process,
+            error,
+        })?;
+    }
+    Ok(())
+}
+
+impl BuildError {
+    /// Classifies the failure of `step`.
+    fn new(step: &Step, error: CommandError) -> Self {
+        let command = step.text.clone();
+        let is_preparation = step.kind == StepKind::Prepare;
+        let excuse = find_excuse(&error, &error.output.join("\n"));
+
+        let reason = match error.failure {
+            CommandFailure::Host(reason) => reason,
+            CommandFailure::Limit(limit) => {
+                StopReason::Limit(limit.describe_for(&format!("`{command}`")))
+            }
+            CommandFailure::TimedOut(limit) => StopReason::WallLimit(format!(
+                "`{command}` did not finish within {} s",
+                limit.as_secs()
+            )),
+            CommandFailure::Stalled(period) => StopReason::WallLimit(format!(
+                "`{command}` was stopped because it made no progress for {} s",
+                period.as_secs()
+            )),
+            CommandFailure::Failed(_) if !is_preparation && let Some(excuse) = excuse => {
+                StopReason::HostOrProgram(escape_and_truncate_end(&excuse, MAX_EXCUSE_CHARS))
+            }
+            CommandFailure::Failed(failure) => {
+                return Self::Failed(Box::new(Symptom::BuildFailed {
+                    is_preparation,
+                    command,
+                    failure,
+                    output: OutputTail::of_build(&error.output),
+                }));
+            }
+        };
+        Self::Stopped(reason)
+    }
+}

@@ -1,0 +1,362 @@
+//! Prepares the directories and programs of a scenario.
+//!
+//! Every host works in a *root* directory. Hosts whose processes have a `dir` share a copy of the
+//! project. Any other host has an empty directory of its own, and may read the project.
+//!
+//! - `steps`, `build`: pass the `build` and `[[prepare]]` commands of a root to the builder.
+//! - `inputs`: the fingerprints that decide whether a result can be reused.
+//! - `programs`: turns the commands of the scenario into programs.
+//! - `bytecode`: compiles Python files in advance.
+//! - `go`: builds the program of `go run` in advance.
+//! - `packages`: finds installed programs.
+//! - `shipped`: the read-only files that the scenario brings for its own processes.
+//! - `staging`: copies the project, and writes the scenario's input files.
+
+mod build;
+mod bytecode;
+mod go;
+mod inputs;
+mod packages;
+mod programs;
+mod shipped;
+mod staging;
+mod steps;
+
+use std::cell::OnceCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+
+use engine::Setup;
+use results::run_dir::PROGRAMS_DIR;
+use sandbox::lookup;
+use workloads::Scenario;
+use workloads::event::{Problem, Symptom};
+use workloads::scenario::Layout;
+
+use crate::prepare::copy_tree;
+use crate::program::diagnose::StopReason;
+use crate::program::{Grant, Program};
+use crate::supervisor::ClockMode;
+use crate::supervisor::cancellation::Cancellation;
+use build::{BuildError, BuiltTree, FailedStep};
+use bytecode::Bytecode;
+pub(crate) use inputs::add_scenario;
+pub use packages::{MissingPackages, check_packages};
+pub(crate) use packages::{named_programs, package_versions};
+use programs::{Programs, Version};
+pub(crate) use staging::LargeInputs;
+
+/// Nominal length of a run over TCP including its builds, in seconds. The CPU and wall-clock limits
+/// are derived from it.
+pub(crate) const NOMINAL_DURATION_S: f64 = 600.0;
+
+/// The directory for the files that a scenario ships, next to the directories of the nodes.
+const SHIPPED_DIR: &str = ".files";
+
+/// A directory in which hosts work. The project comes last, because its cache entry stays locked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Root {
+    /// The directory of this host.
+    Own(usize),
+    /// The copy of the project.
+    Project,
+}
+
+impl Root {
+    fn of_host(layout: &Layout, host: usize) -> Self {
+        if layout.is_in_project(host) {
+            Self::Project
+        } else {
+            Self::Own(host)
+        }
+    }
+
+    fn hosts(self, layout: &Layout) -> impl Iterator<Item = usize> {
+        layout
+            .hosts()
+            .filter(move |host| Self::of_host(layout, *host) == self)
+    }
+}
+
+/// The reason why the programs of a scenario cannot be installed.
+#[derive(Debug, thiserror::Error)]
+pub enum InstallError {
+    /// The programs cannot be copied.
+    #[error("cannot copy the programs in {}: {source}", dir.display())]
+    Copy {
+        /// The directory of the programs.
+        dir: PathBuf,
+        /// The underlying I/O error.
+        source: io::Error,
+    },
+    /// A server or its driver is not installed.
+    #[error(transparent)]
+    Packages(#[from] MissingPackages),
+    /// The node directories cannot be created.
+    #[error("cannot create the node directories: {0}")]
+    Nodes(#[from] io::Error),
+}
+
+/// The directories and addresses that a run gives to its programs.
+pub(crate) trait Machine {
+    /// Returns the working directory of a host, if it is outside the run directory.
+    fn work_dir(&self, host: usize) -> Option<&Path>;
+
+    /// Returns the ports on which a process must listen.
+    fn ports(&self, layout: &Layout, node: usize) -> Vec<u16>;
+
+    /// Returns the address at which a process reaches `peer`.
+    fn address(&self, layout: &Layout, node: usize, peer: usize) -> SocketAddr;
+}
+
+/// The programs of a scenario, in the directories of one run.
+pub(crate) struct Installation {
+    pub(crate) host_dirs: Vec<PathBuf>,
+    /// The program of each process. Empty for a scenario without a network.
+    pub(crate) programs: Vec<Program>,
+    /// The second program of each process that has one.
+    pub(crate) upgrades: BTreeMap<usize, Program>,
+    pub(crate) setup: Setup,
+    pub(crate) inputs: LargeInputs,
+}
+
+/// The result of everything that a scenario does before its processes start.
+pub(crate) struct Preparation<'a> {
+    programs: Programs<'a>,
+    /// Each root, with the result of its steps if it has any.
+    roots: BTreeMap<Root, Option<BuiltTree>>,
+    failed_step: Option<FailedStep>,
+    bytecode: Bytecode,
+}
+
+impl<'a> Preparation<'a> {
+    /// Runs the `build` and `[[prepare]]` commands whose results are not in the cache.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a package is missing or files cannot be copied. A step that fails is reported by
+    /// the run.
+    pub(crate) async fn run(
+        scenario: &'a Scenario,
+        layout: &'a Layout,
+        program: &Program,
+        clock: ClockMode,
+        detects_races: bool,
+        stop: &mut Cancellation,
+    ) -> Result<Self, InstallError> {
+        check_packages(scenario)?;
+        let given = program.to_absolute(&std::env::current_dir()?);
+        let mut programs = Programs::new(scenario, layout, given);
+        programs.detects_races = detects_races;
+        let mut roots: BTreeMap<_, _> = layout
+            .hosts()
+            .map(|host| (Root::of_host(layout, host), None))
+            .collect();
+
+        let project_hash = OnceCell::new();
+        let mut failed_step = None;
+        for (root, tree) in &mut roots {
+            let result = build::build(&programs, *root, clock, &project_hash, stop).await;
+            *tree = result.map_err(|source| programs.copy_error(source))?;
+            if let Some(tree) = tree
+                && tree.failed_step.is_some()
+            {
+                failed_step = tree.failed_step.take();
+                break;
+            }
+        }
+
+        let mut bytecode = Bytecode::default();
+        if let Some(project) = programs.project()
+            && failed_step.is_none()
+            && clock != ClockMode::Real
+        {
+            tokio::select! {
+                biased;
+                result = Bytecode::prepare(project) => bytecode = result?,
+                reason = stop.cancelled() => {
+                    let error = BuildError::Stopped(reason);
+                    failed_step = Some(FailedStep { process: 0, error });
+                }
+            }
+        }
+
+        Ok(Self {
+            programs,
+            roots,
+            bytecode,
+            failed_step,
+        })
+    }
+
+    /// Returns whether a step has reported an error, even if the machine may be its cause.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.failed_step.as_ref().is_some_and(|step| {
+            matches!(
+                step.error,
+                BuildError::Failed(_) | BuildError::Stopped(StopReason::HostOrProgram(_))
+            )
+        })
+    }
+
+    /// Returns the reason why a step was stopped, if one was.
+    pub(crate) fn stop_reason(&self) -> Option<StopReason> {
+        match &self.failed_step.as_ref()?.error {
+            BuildError::Stopped(reason) => Some(reason.clone()),
+            BuildError::Failed(_) => None,
+        }
+    }
+
+    /// Returns the reasons why the steps may have another result on another machine.
+    pub(crate) fn level_reasons(&self) -> BTreeSet<String> {
+        self.roots
+            .values()
+            .flatten()
+            .flat_map(|tree| tree.level_reasons.lines())
+            .map(str::to_owned)
+            .collect()
+    }
+
+    /// Fills the directories in which `machine` runs the programs.
+    pub(crate) fn install(
+        self,
+        machine: &dyn Machine,
+        nodes_dir: &Path,
+    ) -> Result<Installation, InstallError> {
+        let layout = self.programs.layout;
+        let host_dirs: Vec<_> = layout
+            .hosts()
+            .map(|host| self.root_dir(host, machine, nodes_dir))
+            .collect::<io::Result<_>>()?;
+
+        let mut inputs = LargeInputs::default();
+        let mut linked_dirs = Vec::new();
+        for (root, tree) in &self.roots {
+            let first_host = root.hosts(layout).next().expect("a root has a host");
+            let dir = &host_dirs[first_host];
+            let output = tree.as_ref().map(|tree| &tree.output);
+            let links = staging::stage(&self.programs, *root, output, dir)
+                .map_err(|source| self.programs.copy_error(source))?;
+            linked_dirs.extend(links);
+
+            if *root == Root::Project {
+                inputs = LargeInputs::find(dir);
+            }
+            if let Some(tree) = tree {
+                copy_tree(&tree.logs_dir, nodes_dir)?;
+            }
+        }
+
+        let mut installation = Installation {
+            host_dirs,
+            programs: Vec::new(),
+            upgrades: BTreeMap::new(),
+            setup: Setup::Ready,
+            inputs,
+        };
+        if layout.has_network {
+            self.install_programs(&mut installation, machine, nodes_dir, &linked_dirs)?;
+        }
+        installation.setup = self.into_setup(&installation.host_dirs);
+        Ok(installation)
+    }
+
+    /// Returns the absolute path of the root directory of `host`.
+    fn root_dir(
+        &self,
+        host: usize,
+        machine: &dyn Machine,
+        nodes_dir: &Path,
+    ) -> io::Result<PathBuf> {
+        if let Some(dir) = machine.work_dir(host) {
+            return Ok(dir.to_owned());
+        }
+
+        let layout = self.programs.layout;
+        let dir = match Root::of_host(layout, host) {
+            Root::Project => nodes_dir.with_file_name(PROGRAMS_DIR),
+            Root::Own(_) => nodes_dir.join(&layout.ids[host]),
+        };
+        std::path::absolute(dir)
+    }
+
+    /// Adds the program of each process. All of them may read `linked_dirs`.
+    fn install_programs(
+        &self,
+        installation: &mut Installation,
+        machine: &dyn Machine,
+        nodes_dir: &Path,
+        linked_dirs: &[PathBuf],
+    ) -> io::Result<()> {
+        let layout = self.programs.layout;
+        let top = machine
+            .work_dir(0)
+            .and_then(Path::parent)
+            .unwrap_or(nodes_dir);
+        let shipped_dir = std::path::absolute(top.join(SHIPPED_DIR))?;
+
+        for (index, process) in layout.processes.iter().enumerate() {
+            let shipped = self.programs.ship_files(index, &shipped_dir)?;
+            let root_dir = &installation.host_dirs[process.host];
+
+            let mut readable_dirs = linked_dirs.to_vec();
+            // Build output may refer to the directory in which it was built.
+            if let Some(tree) = &self.roots[&Root::of_host(layout, process.host)]
+                && process.dir.is_some()
+                && !self.programs.is_replaced(index)
+            {
+                readable_dirs.insert(0, tree.output.dir.clone());
+            }
+
+            let to_program = |version| {
+                let mut program =
+                    self.programs
+                        .for_process(index, version, root_dir, machine, shipped.as_ref());
+                program
+                    .grants
+                    .extend(readable_dirs.iter().cloned().map(Grant::Read));
+                // Code from the project must not replace the modules of a shipped checker.
+                if shipped.is_none() {
+                    self.bytecode.apply_to(&mut program);
+                }
+                program
+            };
+            installation.programs.push(to_program(Version::Original));
+            if process.has_upgrade {
+                installation
+                    .upgrades
+                    .insert(index, to_program(Version::Upgrade));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether the programs can be started in these directories.
+    fn into_setup(self, host_dirs: &[PathBuf]) -> Setup {
+        let mut failures = Vec::new();
+        for (index, process) in self.programs.layout.processes.iter().enumerate() {
+            if let Some(dir) = &process.dir
+                && !lookup::is_dir(host_dirs[process.host].join(dir))
+            {
+                failures.push((index, Problem::NoProgram, Symptom::NoDirectory(dir.clone())));
+            }
+        }
+
+        if let Some(step) = self.failed_step {
+            match step.error {
+                BuildError::Stopped(_) => return Setup::Stopped,
+                BuildError::Failed(symptom) => {
+                    failures.push((step.process, Problem::BuildFailed, *symptom));
+                }
+            }
+        }
+
+        if failures.is_empty() {
+            Setup::Ready
+        } else {
+            Setup::Failed(failures)
+        }
+    }
+}

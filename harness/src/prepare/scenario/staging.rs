@@ -1,0 +1,284 @@
+//! Fills the root directories of a run. The programs work in copies, so that their output stays in
+//! the run directory and files from an earlier run are not mistaken for results.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use results::run_dir::tree_entries;
+use results::untrusted::UntrustedDir;
+use sandbox::lookup;
+use workloads::Scenario;
+use workloads::scenario::CheckTarget;
+
+use super::Root;
+use super::programs::Programs;
+use crate::prepare::copy_tree_with_links;
+use crate::program::fingerprint::FileVersion;
+
+/// A root directory in which its steps have run.
+pub(super) struct BuildOutput {
+    pub(super) dir: PathBuf,
+    /// The input files that it contains. Its steps may have changed them.
+    pub(super) files: Vec<String>,
+}
+
+/// The size above which a run directory does not keep an unchanged file of the project.
+const MAX_KEPT_INPUT_BYTES: u64 = 64 << 10;
+
+/// The large files of a staged project, such as executables. A replay stages them again.
+#[derive(Default)]
+pub(crate) struct LargeInputs {
+    files: Vec<(PathBuf, FileVersion)>,
+}
+
+fn file_version(path: &Path) -> Option<FileVersion> {
+    let metadata = path.symlink_metadata().ok()?;
+    Some(FileVersion::new(&metadata))
+}
+
+impl LargeInputs {
+    pub(super) fn find(dir: &Path) -> Self {
+        let mut files = Vec::new();
+        for (path, size_bytes) in tree_entries(dir).flatten() {
+            if size_bytes > MAX_KEPT_INPUT_BYTES
+                && let Some(version) = file_version(&path)
+            {
+                files.push((path, version));
+            }
+        }
+        Self { files }
+    }
+
+    /// Removes the files that the run has not changed. A failure only wastes space.
+    pub(crate) fn remove_unchanged(self) {
+        for (path, version) in self.files {
+            if file_version(&path) == Some(version) {
+                let _ = fs::remove_file(path);
+            }
+        }
+    }
+}
+
+/// Fills `to` with the result of the root's steps, or else with the project if it is that root.
+///
+/// The directories of processes that `--bin` replaces are created if they are missing. Files that
+/// checks read are removed, because the programs must create them. The input files are written.
+/// Virtual environments are linked instead of copied. Returns their paths.
+pub(super) fn stage(
+    programs: &Programs<'_>,
+    root: Root,
+    built: Option<&BuildOutput>,
+    to: &Path,
+) -> io::Result<Vec<PathBuf>> {
+    let from = match built {
+        Some(output) => Some(output.dir.as_path()),
+        None => programs.source_of(root),
+    };
+    fs::create_dir_all(to)?;
+    let mut linked_dirs = copy_root(from, to)?;
+
+    let handle = UntrustedDir::open(to)?;
+    let mut files = programs.files(root);
+    if root == Root::Project {
+        for copy in copies(programs.scenario) {
+            // `create_dir` fails if the submission already has an entry with this name. That entry
+            // could be a symlink to anywhere, so it must not be reused.
+            fs::create_dir(to.join(copy))?;
+            linked_dirs.extend(copy_root(from, &to.join(copy))?);
+        }
+
+        for (index, process) in programs.layout.processes.iter().enumerate() {
+            if programs.is_replaced(index)
+                && let Some(dir) = &process.dir
+            {
+                handle.create_dir_all(dir)?;
+            }
+        }
+
+        for check in &programs.scenario.checks {
+            if let CheckTarget::File { path, .. } = &check.target
+                && !files.contains_key(path)
+            {
+                handle.remove_file(path)?;
+            }
+        }
+    }
+
+    if let Some(output) = built {
+        files.retain(|path, _| !output.files.contains(path));
+    }
+    write_files(programs, root, &files, to)?;
+    Ok(linked_dirs)
+}
+
+/// Copies `from`, if there is one. Links to its virtual environments, and returns their paths.
+fn copy_root(from: Option<&Path>, to: &Path) -> io::Result<Vec<PathBuf>> {
+    match from {
+        Some(from) => copy_tree_with_links(from, to, |dir| lookup::is_file(dir.join("pyvenv.cfg"))),
+        None => Ok(Vec::new()),
+    }
+}
+
+fn copies(scenario: &Scenario) -> BTreeSet<&String> {
+    scenario
+        .processes
+        .iter()
+        .flat_map(|process| &process.copy)
+        .collect()
+}
+
+/// Returns whether `path` is in one of the separate copies of the project.
+pub(super) fn is_in_copy(scenario: &Scenario, path: &str) -> bool {
+    copies(scenario)
+        .iter()
+        .any(|copy| Path::new(path).starts_with(copy))
+}
+
+/// Writes input files to `to`, the directory of `root`. Skips a file if the directory of its
+/// program is missing, which is reported later.
+pub(super) fn write_files(
+    programs: &Programs<'_>,
+    root: Root,
+    files: &BTreeMap<String, String>,
+    to: &Path,
+) -> io::Result<()> {
+    let missing_dirs: Vec<_> = programs
+        .layout
+        .processes
+        .iter()
+        .filter_map(|process| process.dir.as_ref())
+        .filter(|dir| root == Root::Project && !lookup::is_dir(to.join(dir)))
+        .collect();
+
+    let handle = UntrustedDir::open(to)?;
+    for (name, text) in files {
+        if missing_dirs
+            .iter()
+            .any(|dir| Path::new(name).starts_with(dir))
+        {
+            continue;
+        }
+        handle.write(name, text.as_bytes()).map_err(|error| {
+            io::Error::new(error.kind(), format!("cannot write {name}: {error}"))
+        })?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::program::Program;
+
+    fn stage_project(given: Program, to: &Path, text: &str) -> io::Result<()> {
+        let scenario = workloads::load_scenario("s.toml", text).expect("valid scenario");
+        let layout = scenario.layout(&scenario.options).expect("a layout");
+        stage(
+            &Programs::new(&scenario, &layout, given),
+            Root::Project,
+            None,
+            to,
+        )
+        .map(drop)
+    }
+
+    fn copy(from: &Path, to: &Path, text: &str) -> io::Result<()> {
+        stage_project(
+            Program::default().with_cluster_dir(Some(from.into())),
+            to,
+            text,
+        )
+    }
+
+    #[test]
+    fn creates_directories_for_replaced_processes() {
+        let to = tempfile::tempdir().expect("create temp dir");
+        let scenario = "[scenario]\nname='s'\nworkload='quorum-kv'\n\
+                        [[process]]\nname='a'\ncommand=['x']\nports=1\n\
+                        [[process]]\nname='b'\ncommand=['x']\n";
+        let to = to.path().join("copy");
+        stage_project(Program::new("node", &[]), &to, scenario).expect("create");
+        assert!(to.join("a").is_dir(), "a runs in the background");
+        assert!(!to.join("b").exists(), "b runs in the foreground");
+    }
+
+    #[test]
+    fn results_of_earlier_runs_are_not_copied() {
+        let from = tempfile::tempdir().expect("create temp dir");
+        let to = tempfile::tempdir().expect("create temp dir");
+        let to = to.path().join("copy");
+        for file in [
+            "client/main.go",
+            "client/result.txt",
+            ".git/config",
+            "runs/1/plan.json",
+        ] {
+            let path = from.path().join(file);
+            fs::create_dir_all(path.parent().expect("has a parent")).expect("create");
+            fs::write(path, file).expect("write");
+        }
+
+        let scenario = "[scenario]\nname='s'\n[[process]]\nname='client'\ncommand=['x']\n\
+                        [[check]]\nname='c'\nfile='client/result.txt'\nequals='x'\n";
+        copy(from.path(), &to, scenario).expect("copy");
+        let exists = |file: &str| to.join(file).exists();
+        assert!(exists("client/main.go"));
+        assert!(
+            !exists("client/result.txt"),
+            "it would be mistaken for a result"
+        );
+        assert!(!exists(".git") && !exists("runs"));
+        assert!(
+            from.path().join("client/result.txt").exists(),
+            "the original is not touched"
+        );
+    }
+
+    /// A scenario with an input file for the program in `server`.
+    const WITH_FILE: &str = "[scenario]\nname='s'\n[[process]]\nname='server'\ncommand=['x']\n\
+                             [[file]]\npath='server/files/a.txt'\ntext='given'\n\
+                             [[check]]\nname='c'\nprocess='server'\nexit=0\n";
+
+    #[test]
+    fn input_files_replace_existing_files() {
+        let from = tempfile::tempdir().expect("create temp dir");
+        let to = tempfile::tempdir().expect("create temp dir");
+        let empty = to.path().join("empty");
+        let full = to.path().join("full");
+
+        copy(from.path(), &empty, WITH_FILE).expect("copy");
+        assert!(
+            !empty.join("server").exists(),
+            "a missing program stays missing"
+        );
+        let other = from.path().join("other.txt");
+        fs::write(&other, "mine").expect("write");
+        fs::create_dir_all(from.path().join("server/files")).expect("create");
+        std::os::unix::fs::symlink(&other, from.path().join("server/files/a.txt")).expect("create");
+        copy(from.path(), &full, WITH_FILE).expect("copy");
+        let read = |path: &Path| fs::read_to_string(path).expect("read file");
+        assert_eq!(read(&full.join("server/files/a.txt")), "given");
+        assert_eq!(read(&other), "mine", "nothing is written through a link");
+    }
+
+    #[test]
+    fn rejects_symlinks_that_leave_the_copy() {
+        let from = tempfile::tempdir().expect("create temp dir");
+        let to = tempfile::tempdir().expect("create temp dir");
+        let outside = tempfile::tempdir().expect("create temp dir");
+        fs::create_dir_all(from.path().join("server")).expect("create");
+        let files = from.path().join("server/files");
+        std::os::unix::fs::symlink(outside.path(), files).expect("create");
+
+        let error = copy(from.path(), &to.path().join("copy"), WITH_FILE).unwrap_err();
+        assert!(error.to_string().contains("symbolic link"));
+        assert!(!outside.path().join("a.txt").exists());
+        // A file behind the symlink must not be deleted as a stale result either.
+        fs::write(outside.path().join("a.txt"), "mine").expect("write");
+        let checked = "[[check]]\nname='d'\nfile='server/files/a.txt'\nequals='x'\n";
+        let second_copy = to.path().join("again");
+        assert!(copy(from.path(), &second_copy, &format!("{WITH_FILE}{checked}")).is_err());
+        assert!(outside.path().join("a.txt").exists());
+    }
+}

@@ -1,0 +1,106 @@
+//! Recognizes Splitbrain's own results among the files of a project.
+
+use std::collections::BTreeSet;
+use std::ffi::OsStr;
+use std::fs::{self, Metadata};
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+use std::sync::{Mutex, PoisonError};
+use std::time::UNIX_EPOCH;
+
+use results::campaign::{CampaignDir, MANIFEST_FILE};
+use results::outcome::{CLASS_FILE, GRADE_FILE};
+use results::run_dir::{JOURNAL_FILE, read_schema};
+use sandbox::lookup;
+
+use crate::os::dir_entries;
+use crate::program::sandbox_policy::{WorkerSettings, evict_unused, user_cache};
+
+/// The cache with an empty file for each output, named after its [`FileId`].
+const OUTPUTS_CACHE: &str = "outputs";
+
+/// The outputs of this process.
+static OWN_OUTPUTS: Mutex<BTreeSet<FileId>> = Mutex::new(BTreeSet::new());
+
+/// The identity of a file. Another file at the same path has another one.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct FileId {
+    inode: u64,
+    /// Distinguishes the files that reuse an inode. Not every file system has it.
+    created_at_ns: Option<u128>,
+}
+
+impl FileId {
+    pub(super) fn new(metadata: &Metadata) -> Self {
+        let created_at = metadata.created().ok();
+        let since_epoch = created_at.and_then(|time| time.duration_since(UNIX_EPOCH).ok());
+        Self {
+            inode: metadata.ino(),
+            created_at_ns: since_epoch
+                .map(|time| time.as_nanos())
+                .filter(|time| *time > 0),
+        }
+    }
+
+    fn parse(name: &OsStr) -> Option<Self> {
+        let (inode, created_at_ns) = name.to_str()?.split_once('-')?;
+        Some(Self {
+            inode: inode.parse().ok()?,
+            created_at_ns: Some(created_at_ns.parse().ok()?),
+        })
+    }
+}
+
+/// Declares that the regular file at `path`, if there is one, is a report or a log of Splitbrain.
+/// This and later commands leave it out of the fingerprint of its directory.
+pub(crate) fn record_output(path: &Path) {
+    let Some(metadata) = lookup::ok(path, path.metadata()).filter(Metadata::is_file) else {
+        return;
+    };
+    let id = FileId::new(&metadata);
+    OWN_OUTPUTS
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .insert(id);
+
+    if let Some(created_at_ns) = id.created_at_ns
+        && let Ok(dir) = user_cache(OUTPUTS_CACHE)
+    {
+        // Without the marker, later commands only reuse less.
+        let _ = fs::write(dir.join(format!("{}-{created_at_ns}", id.inode)), "");
+        // Scanning the cache takes too long to do it for every file.
+        if created_at_ns.is_multiple_of(101) {
+            evict_unused(&dir);
+        }
+    }
+}
+
+/// Returns the files that have been passed to [`record_output`].
+pub(super) fn recorded_outputs() -> BTreeSet<FileId> {
+    let mut outputs = OWN_OUTPUTS
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .clone();
+    if WorkerSettings::current().is_none()
+        && let Ok(dir) = user_cache(OUTPUTS_CACHE)
+    {
+        outputs.extend(dir_entries(&dir).filter_map(|entry| FileId::parse(&entry.file_name())));
+    }
+    outputs
+}
+
+/// Returns whether the entry `name` shows that `dir` holds a run, a grade or a campaign. A project
+/// may have its own files with the more common of these names.
+pub(super) fn marks_result_dir(dir: &Path, name: &OsStr) -> bool {
+    if name == GRADE_FILE || name == CLASS_FILE {
+        let schema = read_schema(&dir.join(name)).unwrap_or_default();
+        return schema.is_some_and(|schema| schema.starts_with("splitbrain/"));
+    }
+    name == JOURNAL_FILE || (name == MANIFEST_FILE && CampaignDir(dir).read_manifest().is_ok())
+}
+
+/// Returns whether `name` is that of a file that is being written atomically.
+pub(super) fn is_temporary(name: &OsStr) -> bool {
+    let suffix = name.as_encoded_bytes().strip_prefix(b".tmp");
+    suffix.is_some_and(|suffix| suffix.len() == 6 && suffix.iter().all(u8::is_ascii_alphanumeric))
+}

@@ -1,0 +1,129 @@
+//! Reruns of a recorded plan: exact replay, debugging, shrinking to a minimal failing plan, the
+//! search for a turning point, and crash-point sweeps. In each module, only `runner` executes plans.
+//!
+//! `replay` and `shrink` need one run at a time and keep its directory, so they run in this
+//! process. `blame` and `crash_points` need many independent runs, so they use workers.
+
+pub mod blame;
+pub mod crash_points;
+pub(crate) mod debug;
+pub mod replay;
+pub mod shrink;
+
+use std::path::Path;
+use std::time::Duration;
+
+use engine::plan::Plan;
+use results::VerdictDocument;
+use results::run_dir::remove_tree;
+use serde::{Deserialize, Serialize};
+use workloads::Event;
+
+use crate::driver::virtual_time::Probes;
+use crate::error::FatalError;
+use crate::program::{Program, program_argv};
+use crate::run::{self, EventCallback, RunLocation, plan_file};
+use crate::supervisor::ClockMode;
+use crate::workers::{Executor, Task};
+use blame::Trial;
+
+/// The limits of a search that reruns plans.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct SearchLimits {
+    pub(crate) max_runs: u32,
+    /// The real time after which no more runs start.
+    pub(crate) timeout: Duration,
+}
+
+/// A plan, and the program to execute it with.
+///
+/// As a task, it runs in virtual time and keeps no files.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Rerun {
+    plan: Plan,
+    program: Program,
+}
+
+impl Rerun {
+    fn new(plan: Plan, program: &Program) -> Self {
+        let program = program.clone();
+        Self { plan, program }
+    }
+
+    /// Executes the plan in this process, and keeps the run. The progress line starts
+    /// with `label`.
+    fn record(
+        mut self,
+        location: &RunLocation,
+        clock: ClockMode,
+        label: &str,
+        on_event: EventCallback<'_>,
+        executor: &mut Executor,
+        probes: &mut Probes,
+    ) -> Result<VerdictDocument, FatalError> {
+        let Self { plan, program } = &mut self;
+        // Record the program that actually runs. If it is unchanged, keep the original command
+        // line.
+        let cwd = std::env::current_dir()?;
+        let recorded = plan_file::program(plan);
+        if recorded.to_absolute(&cwd) != program.as_given().to_absolute(&cwd) {
+            plan.dir.clone_from(&program.cluster_dir);
+            plan.bin = program_argv(program.as_given());
+        }
+
+        let mut progress = executor.reporter.progress(label);
+        let mut on_event = |event: &Event| {
+            on_event(event);
+            progress.on_event(event);
+        };
+        let (verdict, _) = executor.block_on(async |stop| {
+            run::run_with_probes(plan, program, location, clock, &mut on_event, stop, probes).await
+        })?;
+        Ok(verdict)
+    }
+}
+
+impl Task for Rerun {
+    const KIND: &'static str = "rerun";
+    type Notice = ();
+    type Output = Trial;
+
+    fn execute(self, dir: &Path, executor: &mut Executor) -> Result<Trial, FatalError> {
+        let mut send_times_ns = Vec::new();
+        let mut end_ns = 0;
+        let mut on_event = |event: &Event| {
+            end_ns = event.time_ns();
+            // The first event of a message is its sending.
+            if let Event::Message(message) = event
+                && message.id >= send_times_ns.len() as u64
+            {
+                send_times_ns.resize(message.id as usize + 1, end_ns);
+            }
+        };
+
+        let dir = dir.join(std::process::id().to_string());
+        let location = RunLocation::Exact(dir.clone());
+        let clock = ClockMode::Virtual;
+        let Self { plan, program } = &self;
+        let result = executor.block_on(async |stop| {
+            let probes = &mut Probes {
+                is_trial: true,
+                ..Probes::default()
+            };
+            run::run_with_probes(plan, program, &location, clock, &mut on_event, stop, probes).await
+        });
+        remove_tree(&dir)?;
+
+        let (verdict, milestones) = result?;
+        Ok(Trial {
+            is_complete: verdict.is_complete() && verdict.error.is_none(),
+            verdict: verdict.verdict,
+            summary: verdict.summary,
+            checks: verdict.checks,
+            journal_hash: verdict.journal_hash,
+            milestones,
+            send_times_ns,
+            end_ns,
+        })
+    }
+}

@@ -1,0 +1,307 @@
+//! The parent's side of a confined worker: its sandbox, its deadline, and its limits on memory and
+//! disk space. The worker applies the limits of single runs. These hold even if it fails to.
+
+use std::cell::LazyCell;
+use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
+use std::process::Command;
+use std::time::Duration;
+
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
+use results::run_dir::tree_entries;
+use serde::{Deserialize, Serialize};
+
+use super::cgroup::Cgroup;
+use super::headroom::Headroom;
+use super::inputs;
+use super::inputs::Inputs;
+use crate::driver::WorkDirs;
+use crate::driver::real_time::port_lock_dir;
+use crate::os;
+use crate::os::configure_pre_exec;
+use crate::prepare::build::{GoCaches, private_cache};
+use crate::prepare::custom_model;
+use crate::prepare::custom_model::BuiltModels;
+use crate::program::environment::{self, RecordedVariables};
+use crate::program::fingerprint::{binary_hash, inherit_binary_hash};
+use crate::program::sandbox_policy::{WorkerAccess, WorkerSettings};
+use crate::program::{require_utf8_dirs, sandbox_policy};
+use crate::run::auth_tag::{self, SecretKey};
+use crate::run::environment::machine;
+use crate::supervisor::{ProcessTable, kill_descendants};
+
+/// The interval at which deadlines and memory are checked.
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// The number of polls between two measurements of all files and processes.
+const POLLS_PER_FULL_CHECK: u32 = 8;
+/// The time that a worker has to announce its first step.
+const STARTUP_LIMIT: Duration = Duration::from_secs(60);
+/// The time that a worker has to wrap up a step, in addition to half of the step's limit.
+const GRACE_PERIOD: Duration = Duration::from_secs(5);
+/// The memory and the disk space for the worker's own data, such as histories and copies.
+const BASE_BYTES: u64 = 2 << 30;
+/// The number of processes that may use all of `--memory-limit` at once.
+const MEMORY_FACTOR: u64 = 2;
+/// The number of nodes that may use all of `--disk-limit` at once.
+const DISK_FACTOR: u64 = 32;
+
+/// A limit at which the parent has killed a worker.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum WorkerLimit {
+    #[error("the worker was killed, because it did not stop at its time limit (--wall-limit)")]
+    Deadline,
+    #[error("all processes together used more than {} MiB of memory (--memory-limit)", .0 >> 20)]
+    Memory(u64),
+    #[error("all files together took more than {} MiB (--disk-limit)", .0 >> 20)]
+    Disk(u64),
+    #[error(
+        "the machine lost more memory or disk space than --memory-limit and --disk-limit allow"
+    )]
+    Headroom,
+}
+
+/// The state of the parent that a confined worker cannot read from the disk.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Inheritance {
+    settings: WorkerSettings,
+    variables: RecordedVariables,
+    inputs: Inputs,
+    binary_hash: Option<[u8; blake3::OUT_LEN]>,
+    models: BuiltModels,
+    key: Option<SecretKey>,
+    privileges: Vec<String>,
+}
+
+impl Inheritance {
+    /// Adopts the state in the worker.
+    pub(super) fn install(self) {
+        self.settings.install();
+        if let Some(hash) = self.binary_hash {
+            inherit_binary_hash(hash.into());
+        }
+        environment::restore_environment(&self.variables);
+        inputs::inherit(self.inputs);
+        custom_model::inherit(self.models);
+        auth_tag::inherit_key(self.key);
+        machine::inherit_privileges(self.privileges);
+    }
+}
+
+/// The resources of one confined worker.
+pub(super) struct Confinement {
+    /// It is counted in polls, so that suspending the parent does not use it up.
+    remaining_time: Duration,
+    poll_count: u32,
+    max_memory_bytes: u64,
+    max_disk_bytes: u64,
+    /// The directories whose new entries count towards `max_disk_bytes`.
+    own_dirs: Vec<PathBuf>,
+    /// The time of the start, in seconds since 1970.
+    started_at_s: i64,
+    /// The free resources at the start of the current step.
+    headroom: Headroom,
+    exceeded: Option<WorkerLimit>,
+    cgroup: Option<Cgroup>,
+    _scratch: WorkDirs,
+}
+
+impl Confinement {
+    /// Confines `command` to `access` and to directories of its own.
+    pub(super) fn new(
+        command: &mut Command,
+        access: &WorkerAccess,
+    ) -> io::Result<(Self, Inheritance)> {
+        require_utf8_dirs(&access.writable)?;
+        let scratch = WorkDirs::acquire_empty()?;
+        let settings = WorkerSettings::new(
+            scratch.root().to_owned(),
+            private_cache(&(&access.readable, &access.uploads))?,
+        );
+        let models = custom_model::build_approved().clone();
+
+        let mut access = access.clone();
+        access.programs.extend(models.values().flatten().cloned());
+        access
+            .writable
+            .extend([settings.scratch_dir.clone(), settings.cache_dir.clone()]);
+        let own_dirs = access.writable.clone();
+        // Only clusters in real time need the locks, and they report the error.
+        if let Ok(dir) = port_lock_dir() {
+            access.writable.push(dir);
+        }
+        if let Some(caches) = GoCaches::shared() {
+            access.writable.extend([caches.build, caches.modules]);
+        }
+
+        // A submission that could exhaust the machine's memory could pass as its victim.
+        let machine_share = os::machine_memory_bytes().map_or(u64::MAX, |bytes| bytes / 4 * 3);
+        let max_memory_bytes =
+            machine_share.min(BASE_BYTES + MEMORY_FACTOR * sandbox_policy::memory_limit_bytes());
+        command.env("TMPDIR", scratch.root());
+        configure_pre_exec(command);
+        let cgroup = Cgroup::create(command, max_memory_bytes)?;
+        access.confine(command)?;
+
+        let confinement = Self {
+            remaining_time: STARTUP_LIMIT,
+            poll_count: 0,
+            max_memory_bytes,
+            max_disk_bytes: BASE_BYTES + DISK_FACTOR * sandbox_policy::disk_limit_bytes(),
+            headroom: Headroom::measure(&own_dirs),
+            own_dirs,
+            started_at_s: scratch.root().metadata()?.ctime(),
+            exceeded: None,
+            cgroup,
+            _scratch: scratch,
+        };
+        let inheritance = Inheritance {
+            settings,
+            variables: sandbox_policy::current_environment(),
+            inputs: inputs::snapshot(),
+            binary_hash: binary_hash().ok().map(Into::into),
+            models,
+            key: auth_tag::secret_key(),
+            privileges: machine::privileges(),
+        };
+        Ok((confinement, inheritance))
+    }
+
+    /// Sets the deadline for a step that starts now, and that the worker ends after `limit`.
+    pub(super) fn start_step(&mut self, limit: Duration) {
+        self.remaining_time = limit.saturating_add(limit / 2).saturating_add(GRACE_PERIOD);
+        self.headroom = Headroom::measure(&self.own_dirs);
+    }
+
+    /// Shortens the deadline, because the worker has been asked to stop.
+    pub(super) fn start_shutdown(&mut self) {
+        self.remaining_time = self.remaining_time.min(2 * GRACE_PERIOD);
+    }
+
+    /// Kills the worker if it has reached a limit. Must be called once per [`POLL_INTERVAL`].
+    pub(super) fn poll(
+        &mut self,
+        worker: Pid,
+        processes: &LazyCell<ProcessTable>,
+        worker_count: u64,
+    ) {
+        self.poll_count += 1;
+        self.remaining_time = self.remaining_time.saturating_sub(POLL_INTERVAL);
+        if self.exceeded.is_none()
+            && let Some(limit) = self.find_exceeded_limit(worker, processes, worker_count)
+        {
+            self.exceeded = Some(limit);
+            // The worker stays the ancestor of all orphans, but must not report their deaths.
+            let _ = killpg(worker, Signal::SIGSTOP);
+            kill_descendants(worker);
+            let _ = killpg(worker, Signal::SIGKILL);
+        }
+    }
+
+    /// Returns the limit at which the worker was killed, if any.
+    pub(super) fn exceeded_limit(&self) -> Option<WorkerLimit> {
+        if let Some(cgroup) = &self.cgroup
+            && cgroup.has_reached_memory_limit()
+        {
+            return Some(WorkerLimit::Memory(self.max_memory_bytes));
+        }
+        self.exceeded
+    }
+
+    fn find_exceeded_limit(
+        &self,
+        worker: Pid,
+        processes: &LazyCell<ProcessTable>,
+        worker_count: u64,
+    ) -> Option<WorkerLimit> {
+        if self.remaining_time.is_zero() {
+            return Some(WorkerLimit::Deadline);
+        }
+        // Listing the processes is costly, so it is done at every poll only if memory is vanishing.
+        let headroom = Headroom::measure(&self.own_dirs);
+        let is_due = self.poll_count.is_multiple_of(POLLS_PER_FULL_CHECK);
+        let is_growing = headroom.memory_lost_since(&self.headroom) > self.max_memory_bytes / 4;
+        if self.cgroup.is_none()
+            && (is_due || is_growing)
+            && total_resident_bytes(worker, processes) > self.max_memory_bytes
+        {
+            return Some(WorkerLimit::Memory(self.max_memory_bytes));
+        }
+
+        if is_due && self.exceeds_disk_limit() {
+            return Some(WorkerLimit::Disk(self.max_disk_bytes));
+        }
+        if self.has_lost_headroom(&headroom, worker_count) {
+            return Some(WorkerLimit::Headroom);
+        }
+        None
+    }
+
+    /// Returns whether more has vanished during this step than all workers together may use.
+    fn has_lost_headroom(&self, now: &Headroom, worker_count: u64) -> bool {
+        now.memory_lost_since(&self.headroom) / worker_count > self.max_memory_bytes
+            || now.disk_lost_since(&self.headroom) / worker_count > self.max_disk_bytes
+    }
+
+    /// Leaves out the results and cached builds of earlier commands.
+    fn exceeds_disk_limit(&self) -> bool {
+        let mut total_bytes = 0;
+        for dir in &self.own_dirs {
+            let Ok(entries) = dir.read_dir() else {
+                continue;
+            };
+            for entry in entries.flatten() {
+                // Unlike the time of the last modification, a program cannot set this one.
+                let is_old = entry
+                    .metadata()
+                    .is_ok_and(|file| file.ctime() < self.started_at_s);
+                if is_old {
+                    continue;
+                }
+
+                for (_, bytes) in tree_entries(&entry.path()).flatten() {
+                    total_bytes += bytes;
+                    if total_bytes > self.max_disk_bytes {
+                        return true;
+                    }
+                }
+            }
+        }
+        false
+    }
+}
+
+/// Returns the resident memory of a worker and all of its descendants.
+fn total_resident_bytes(worker: Pid, processes: &ProcessTable) -> u64 {
+    let descendant_bytes: u64 = processes
+        .descendants(worker)
+        .into_iter()
+        .map(|process| os::resident_bytes(process.pid))
+        .sum();
+    descendant_bytes + os::resident_bytes(worker)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_of_all_own_directories_add_up() {
+        let results = tempfile::tempdir().unwrap();
+        let access = WorkerAccess {
+            writable: vec![results.path().to_owned()],
+            ..WorkerAccess::default()
+        };
+        let (mut confinement, inheritance) =
+            Confinement::new(&mut Command::new("true"), &access).unwrap();
+        confinement.max_disk_bytes = 150 << 10;
+
+        std::fs::write(results.path().join("log"), [1; 100 << 10]).unwrap();
+        assert!(!confinement.exceeds_disk_limit());
+
+        let scratch_file = inheritance.settings.scratch_dir.join("data");
+        std::fs::write(scratch_file, [1; 100 << 10]).unwrap();
+        assert!(confinement.exceeds_disk_limit());
+    }
+}

@@ -1,0 +1,54 @@
+//! The time limit and sandbox flags, shared by all commands that run programs.
+
+use clap::{Args, FromArgMatches};
+
+use crate::error::FatalError;
+use crate::program::sandbox_policy::SandboxFlags;
+use crate::supervisor::cancellation::RunLimits;
+
+/// Time limits and sandbox options. A run that reaches a limit has an unknown verdict, unless a
+/// violation has already been established.
+#[derive(Debug, Args, Clone, serde::Serialize, serde::Deserialize)]
+pub(crate) struct LimitFlags {
+    /// Stop a run after S seconds of real time [default: 300 plus twice the run's time limit]
+    #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..))]
+    pub(crate) wall_limit: Option<u64>,
+
+    /// Stop a run when a node has used S seconds of CPU time [default: 60 plus twice the run's time
+    /// limit]. If a node computes for S/2 seconds without making a system call while a request is
+    /// pending, it is reported as stuck in an infinite loop. Without this option, the request
+    /// timeout is used instead of S/2.
+    #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..))]
+    cpu_limit: Option<u64>,
+
+    #[command(flatten)]
+    sandbox: SandboxFlags,
+}
+
+impl LimitFlags {
+    /// Returns the limits of a command line that has none of the flags.
+    pub(crate) fn without_arguments() -> Result<Self, FatalError> {
+        Self::augment_args(clap::Command::new("splitbrain"))
+            .try_get_matches_from(["splitbrain"])
+            .and_then(|matches| Self::from_arg_matches(&matches))
+            .map_err(|error| FatalError::usage(error.to_string()))
+    }
+
+    /// Configures the sandbox for all programs started after this call, and raises the open file
+    /// limit. The sandbox hides the `hidden` directories from the programs.
+    pub(crate) fn init_sandbox(&self, hidden: &[std::path::PathBuf]) -> Result<(), FatalError> {
+        crate::os::raise_open_file_limit();
+        self.sandbox
+            .apply(hidden)
+            .map_err(|error| FatalError::new(results::Exit::Config, error.to_string()))
+    }
+
+    /// Returns the wall-clock and CPU time limits.
+    pub(crate) fn to_run_limits(&self) -> RunLimits {
+        RunLimits {
+            wall_limit_s: self.wall_limit,
+            cpu_limit_s: self.cpu_limit,
+            has_looped: false,
+        }
+    }
+}

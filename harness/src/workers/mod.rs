@@ -1,0 +1,279 @@
+//! The executor, through which every command runs programs.
+//!
+//! A [`Batch`] decides which [`Task`] comes next and records the results. The [`Executor`] owns the
+//! rest: worker processes, parallelism, limits and signals.
+//!
+//! Each task runs in a separate `splitbrain worker` process, for two reasons. A tracer has a single
+//! virtual clock and ties its process to one CPU, and a program that crashes its harness then
+//! affects only one task. A worker has an executor of its own, which runs the task in process.
+
+mod cgroup;
+mod confinement;
+mod headroom;
+pub(crate) mod inputs;
+mod interrupt;
+mod limit_flags;
+mod pool;
+mod reporter;
+mod run_status;
+mod running_tasks;
+mod worker;
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use nix::sys::signal::Signal;
+use results::Exit;
+use sandbox::lookup;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use tokio::runtime::Runtime;
+
+use crate::error::FatalError;
+use crate::program::sandbox_policy::WorkerAccess;
+use crate::supervisor::cancellation::Cancellation;
+pub(crate) use confinement::WorkerLimit;
+use interrupt::InterruptListener;
+pub(crate) use limit_flags::LimitFlags;
+pub(crate) use pool::WorkerError;
+use pool::{LineHandler, WorkerExit, WorkerPool};
+pub(crate) use reporter::{ProgressLine, Reporter};
+pub(crate) use run_status::RunStatus;
+use running_tasks::RunningTasks;
+use worker::Job;
+pub(crate) use worker::{send_notice, serve_task};
+
+/// Maximum length of a summary or an error from a worker, in the results of a batch.
+pub(crate) const MAX_SUMMARY_CHARS: usize = 400;
+
+/// A function that records a machine-readable event, given its kind and a JSON object.
+pub(crate) type EventLog<'a> = &'a dyn Fn(&str, serde_json::Value) -> Result<(), FatalError>;
+
+/// The largest default number of parallel workers.
+const MAX_DEFAULT_WORKERS: usize = 64;
+
+/// A unit of work that can be sent to a worker process.
+pub(crate) trait Task: Serialize + DeserializeOwned {
+    /// The name by which a worker recognizes the type of its task.
+    const KIND: &'static str;
+    /// The messages that the worker sends while it runs.
+    type Notice: Serialize + DeserializeOwned;
+    /// The result that the worker sends back.
+    type Output: Serialize + DeserializeOwned + Send + 'static;
+
+    /// Returns the paths to which the worker is confined. By default it is not.
+    fn access(&self) -> Option<&WorkerAccess> {
+        None
+    }
+
+    /// Returns the paths that the programs must not see, besides the directory of the batch.
+    fn hidden_paths(&self) -> Vec<PathBuf> {
+        Vec::new()
+    }
+
+    /// Does the work in this process. `dir` is the directory of the batch.
+    fn execute(self, dir: &Path, executor: &mut Executor) -> Result<Self::Output, FatalError>;
+}
+
+/// The result of a task, or the reason why its worker returned none.
+pub(crate) type TaskResult<T> = Result<<T as Task>::Output, WorkerError>;
+
+/// A task of the batch `B`, with its tag.
+type TaggedTask<B> = (<B as Batch>::Tag, <B as Batch>::Task);
+
+/// A source of tasks, which may depend on the results so far.
+pub(crate) trait Batch {
+    /// The type of all tasks.
+    type Task: Task;
+    /// The value by which the batch recognizes a finished task.
+    type Tag: Send + 'static;
+
+    /// Takes the next task to start, if there is one now. `is_idle` is whether no task is running,
+    /// in which case `None` ends the batch.
+    fn next_task(&mut self, is_idle: bool) -> Result<Option<TaggedTask<Self>>, FatalError>;
+
+    /// Receives a message of a running task.
+    fn on_notice(&mut self, _tag: &Self::Tag, _notice: <Self::Task as Task>::Notice) {}
+
+    /// Records a result. Is not called for a task that a signal stopped.
+    fn on_finish(
+        &mut self,
+        tag: Self::Tag,
+        result: TaskResult<Self::Task>,
+    ) -> Result<(), FatalError>;
+}
+
+/// Runs work in this process or in workers, and stops it when a signal arrives.
+pub(crate) struct Executor {
+    runtime: Runtime,
+    interrupts: InterruptListener,
+    limits: LimitFlags,
+    max_workers: usize,
+    /// The destination of progress and hints.
+    pub(crate) reporter: Box<dyn Reporter>,
+}
+
+/// Builds the single-threaded Tokio runtime for work that spawns processes.
+pub(crate) fn build_runtime() -> io::Result<Runtime> {
+    tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+}
+
+impl Executor {
+    /// Creates an executor with at most `jobs` workers, by default one per CPU. From now on, a
+    /// termination signal stops the work instead of killing this process.
+    pub(crate) fn new(
+        limits: &LimitFlags,
+        jobs: Option<u16>,
+        reporter: impl Reporter + 'static,
+    ) -> io::Result<Self> {
+        let runtime = build_runtime()?;
+        let interrupts =
+            runtime.block_on(async { InterruptListener::install(limits.to_run_limits()) })?;
+        let cpus = std::thread::available_parallelism().map_or(1, usize::from);
+        Ok(Self {
+            runtime,
+            interrupts,
+            limits: limits.clone(),
+            max_workers: jobs.map_or(cpus.min(MAX_DEFAULT_WORKERS), usize::from),
+            reporter: Box::new(reporter),
+        })
+    }
+
+    /// Returns the exit code for the last signal received, if any.
+    pub(crate) fn signal_exit(&self) -> Option<Exit> {
+        self.interrupts.exit_code()
+    }
+
+    /// Fails with the signal's exit code if one has arrived.
+    pub(crate) fn check_signal(&self) -> Result<(), FatalError> {
+        match self.signal_exit() {
+            Some(exit) => Err(FatalError::new(exit, "stopped by a signal")),
+            None => Ok(()),
+        }
+    }
+
+    /// Runs `work` in this process.
+    pub(crate) fn block_on<T>(&mut self, work: impl AsyncFnOnce(&mut Cancellation) -> T) -> T {
+        self.runtime
+            .block_on(work(&mut self.interrupts.cancellation))
+    }
+
+    /// Sets the real time at which the runs in this process stop as at their wall-clock limit.
+    pub(crate) fn stop_runs_at(&mut self, time: Option<std::time::Instant>) {
+        self.interrupts.cancellation.cutoff = time.map(Into::into);
+    }
+
+    /// Runs the tasks of `batch` in workers that write under `dir`, until there are no more or a
+    /// signal has stopped all workers.
+    pub(crate) fn run_batch<B: Batch>(
+        &mut self,
+        dir: &Path,
+        batch: &mut B,
+    ) -> Result<(), FatalError> {
+        let mut pool = self.create_pool(dir);
+        std::fs::create_dir_all(dir)?;
+
+        let mut running = RunningTasks::<B>::new();
+        let mut has_waited = false;
+        loop {
+            while pool.len() < self.max_workers && self.signal_exit().is_none() {
+                lookup::check()?;
+                let is_idle = pool.len() == 0;
+                let Some((tag, task)) = batch.next_task(is_idle)? else {
+                    break;
+                };
+                if task.access().is_none() && !has_waited {
+                    worker::wait_for_earlier_workers(dir)?;
+                    has_waited = true;
+                }
+                let _context = self.runtime.enter();
+                let worker = pool.spawn(Job::new(task, &self.limits));
+                running.push(worker, tag);
+            }
+
+            let mut on_line = |worker, line: &str| running.on_line(worker, line, batch);
+            let Some(exit) = self.wait_for_worker(&mut pool, &mut on_line) else {
+                return Ok(());
+            };
+            let (tag, result) = running.finish(exit);
+            if result.is_ok() || self.signal_exit().is_none() {
+                batch.on_finish(tag, result)?;
+            }
+        }
+    }
+
+    /// Creates a pool that uses the timers of this executor's runtime.
+    fn create_pool(&self, dir: &Path) -> WorkerPool {
+        let _context = self.runtime.enter();
+        WorkerPool::new(dir)
+    }
+
+    /// Waits for the next job in `pool` to finish, and terminates all workers if a signal arrives
+    /// in the meantime. Returns `None` if no job is running.
+    fn wait_for_worker(
+        &mut self,
+        pool: &mut WorkerPool,
+        on_line: LineHandler<'_>,
+    ) -> Option<WorkerExit> {
+        self.runtime.block_on(async {
+            loop {
+                tokio::select! {
+                    biased;
+                    // The deadline of an earlier run in this process does not apply to the workers.
+                    reason = self.interrupts.cancellation.cancelled() => {
+                        if reason.is_interrupt() {
+                            let signal = match self.interrupts.exit_code() {
+                                Some(Exit::Interrupted) => Signal::SIGINT,
+                                _ => Signal::SIGTERM,
+                            };
+                            pool.terminate(signal);
+                        }
+                    }
+                    exit = pool.join_next(on_line) => return exit,
+                }
+            }
+        })
+    }
+
+    /// Runs independent tasks like [`Self::run_batch`], and returns their results in the same
+    /// order. Returns `None` after a signal.
+    pub(crate) fn run_all<T: Task>(
+        &mut self,
+        dir: &Path,
+        tasks: Vec<T>,
+    ) -> Result<Option<Vec<TaskResult<T>>>, FatalError> {
+        let mut batch = TaskList {
+            results: tasks.iter().map(|_| None).collect(),
+            waiting: tasks.into_iter().enumerate(),
+        };
+        self.run_batch(dir, &mut batch)?;
+
+        if self.signal_exit().is_some() {
+            return Ok(None);
+        }
+        Ok(Some(batch.results.into_iter().flatten().collect()))
+    }
+}
+
+/// A batch whose tasks are known in advance.
+struct TaskList<T: Task> {
+    waiting: std::iter::Enumerate<std::vec::IntoIter<T>>,
+    /// The result of each task, once it has finished.
+    results: Vec<Option<TaskResult<T>>>,
+}
+
+impl<T: Task> Batch for TaskList<T> {
+    type Task = T;
+    type Tag = usize;
+
+    fn next_task(&mut self, _: bool) -> Result<Option<(usize, T)>, FatalError> {
+        Ok(self.waiting.next())
+    }
+
+    fn on_finish(&mut self, index: usize, result: TaskResult<T>) -> Result<(), FatalError> {
+        self.results[index] = Some(result);
+        Ok(())
+    }
+}
