@@ -11,6 +11,7 @@ use walkdir::WalkDir;
 use workloads::Scenario;
 
 use super::FatalError;
+use crate::program::files::classify_walked;
 use crate::workers::inputs;
 
 /// Maximum total size of the files of one scenario. Every run stores them.
@@ -94,12 +95,13 @@ fn read_tree(dir: &Path, name: &str, remaining_bytes: &mut u64) -> io::Result<Ta
         ))
     };
 
-    let is_clutter = |name: &str| name == "__pycache__" || name.starts_with('.');
+    let is_hidden =
+        |entry: &walkdir::DirEntry| entry.file_name().as_encoded_bytes().starts_with(b".");
     let entries = WalkDir::new(dir.join(name))
         .follow_links(true)
         .into_iter()
         .filter_entry(|entry| {
-            entry.depth() == 0 || !is_clutter(&entry.file_name().to_string_lossy())
+            entry.depth() == 0 || (!is_hidden(entry) && classify_walked(entry).is_submitted())
         });
 
     let mut files = Table::new();

@@ -6,8 +6,7 @@ use std::{fs, io};
 
 use results::run_dir::open_regular_file;
 
-/// Names of directories that are not copied.
-const EXCLUDED_DIRS: &[&str] = &[".git", "runs"];
+use crate::program::files::classify;
 
 /// Maximum total size of the files that `copy_tree` copies.
 const MAX_COPY_BYTES: u64 = 2 << 30;
@@ -25,38 +24,44 @@ fn copy_file(from: &Path, to: &Path, max_bytes: u64) -> io::Result<u64> {
     io::copy(&mut file, &mut copy)
 }
 
-/// Recursively copies a directory, except for `.git` and `runs`, up to `MAX_COPY_BYTES` in total.
+/// Recursively copies a directory, up to `MAX_COPY_BYTES` in total.
 /// Symbolic links are copied, not followed. New directories keep their permissions, which servers
 /// such as PostgreSQL check, but their owner always has full access.
 pub(crate) fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
-    copy_tree_with_links(from, to, |_| false)?;
-    Ok(())
+    TreeCopier::new(|_, _| true, |_| false).copy_dir(from, to)
 }
 
-/// Like [`copy_tree`], but creates a symbolic link to each directory for which `is_linked` is true.
-/// Returns those directories.
-pub(crate) fn copy_tree_with_links(
+/// Like [`copy_tree`], but omits the repository and the results of a project. Creates a symbolic
+/// link to each directory for which `is_linked` is true, and returns those directories.
+pub(crate) fn copy_project(
     from: &Path,
     to: &Path,
     is_linked: fn(&Path) -> bool,
 ) -> io::Result<Vec<PathBuf>> {
-    let mut copier = TreeCopier {
-        is_linked,
-        linked_dirs: Vec::new(),
-        remaining_bytes: MAX_COPY_BYTES,
-    };
+    let mut copier = TreeCopier::new(|path, is_dir| classify(path, is_dir).is_copied(), is_linked);
     copier.copy_dir(from, to)?;
     Ok(copier.linked_dirs)
 }
 
-/// The state of [`copy_tree_with_links`].
+/// The state of a copy in progress.
 struct TreeCopier {
+    /// Returns whether to copy an entry, given whether it is a directory.
+    is_copied: fn(&Path, bool) -> bool,
     is_linked: fn(&Path) -> bool,
     linked_dirs: Vec<PathBuf>,
     remaining_bytes: u64,
 }
 
 impl TreeCopier {
+    fn new(is_copied: fn(&Path, bool) -> bool, is_linked: fn(&Path) -> bool) -> Self {
+        Self {
+            is_copied,
+            is_linked,
+            linked_dirs: Vec::new(),
+            remaining_bytes: MAX_COPY_BYTES,
+        }
+    }
+
     fn copy_dir(&mut self, from: &Path, to: &Path) -> io::Result<()> {
         if let Some(parent) = to.parent() {
             fs::create_dir_all(parent)?;
@@ -69,14 +74,13 @@ impl TreeCopier {
 
         for entry in fs::read_dir(from)? {
             let entry = entry?;
-            let name = entry.file_name();
-            if EXCLUDED_DIRS.iter().any(|excluded| name == *excluded) {
+            let source = entry.path();
+            let kind = entry.file_type()?;
+            if !(self.is_copied)(&source, kind.is_dir()) {
                 continue;
             }
 
-            let source = entry.path();
-            let target = to.join(&name);
-            let kind = entry.file_type()?;
+            let target = to.join(entry.file_name());
             if kind.is_dir() && (self.is_linked)(&source) {
                 symlink(&source, &target)?;
                 self.linked_dirs.push(source);

@@ -57,7 +57,7 @@ use crate::program::sandbox_policy::{is_shared, submission_root};
 use crate::program::{Program, join_entry, split_entry};
 pub use archive::is_archive;
 pub use candidates::Candidates;
-pub(crate) use copy::{copy_tree, copy_tree_with_links};
+pub(crate) use copy::{copy_project, copy_tree};
 pub use error::{PrepareError, PrepareErrorKind};
 pub(crate) use export::Export;
 pub use failure::find_missing_library;

@@ -7,7 +7,8 @@ use walkdir::{DirEntry, WalkDir};
 
 use super::language::{Language, has_extension};
 use super::project::{java_package, read_source};
-use super::upload::{MAX_ENTRIES, Upload, decode_name, is_clutter};
+use super::upload::{MAX_ENTRIES, Upload, decode_name};
+use crate::program::files::classify_walked;
 use crate::program::sandbox_policy::{is_shared, submission_root};
 
 /// Returns the files that are needed to build or run the source file at the absolute path `file`,
@@ -58,7 +59,7 @@ fn nearby_files(dir: &Path, language: Language) -> Vec<PathBuf> {
         .max_depth(max_depth)
         .sort_by_file_name()
         .into_iter()
-        .filter_entry(|entry| !is_clutter(relative(entry.path(), dir)))
+        .filter_entry(|entry| classify_walked(entry).is_submitted())
         .take(MAX_ENTRIES)
         .flatten()
         .filter(|entry| entry.file_type().is_file())

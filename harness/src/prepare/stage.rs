@@ -7,13 +7,13 @@ use std::io::{self, Read};
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
-use results::run_dir::open_regular_file;
+use results::run_dir::{open_regular_file, remove_tree};
 use results::untrusted::UntrustedDir;
 use sandbox::lookup;
 
 use super::language::has_extension;
 use super::nesting::is_document;
-use super::upload::is_clutter;
+use crate::program::files::{classify_by_entry, classify_by_path};
 
 /// Maximum length of a path inside a submission, in bytes.
 const MAX_PATH_BYTES: usize = 1024;
@@ -30,6 +30,8 @@ pub(super) struct Stager {
     remaining_bytes: u64,
     remaining_entries: usize,
     links: Vec<Link>,
+    /// The directories that turned out not to belong to the submission.
+    omitted_dirs: BTreeSet<PathBuf>,
     /// The errors of single entries by name, or `None` if the first one ends the copy.
     pub(super) rejected: Option<BTreeMap<String, io::Error>>,
     /// The first two components of every entry's name. Collected only together with `rejected`.
@@ -53,6 +55,7 @@ impl Stager {
             remaining_bytes: bytes,
             remaining_entries: entries,
             links: Vec::new(),
+            omitted_dirs: BTreeSet::new(),
             rejected: None,
             prefixes: BTreeSet::new(),
         })
@@ -167,21 +170,48 @@ impl Stager {
             let message = format!("it has a path longer than {MAX_PATH_BYTES} bytes");
             return Err(invalid_data(message));
         }
-        if is_clutter(&relative) || relative.as_os_str().is_empty() {
+        let is_reserved = relative
+            .ancestors()
+            .any(|part| classify_by_path(part).is_some());
+        if is_reserved || relative.as_os_str().is_empty() {
             return Ok(None);
         }
 
-        let path = self.root.join(relative);
+        let path = self.root.join(&relative);
+        if self.is_omitted(&path) {
+            return Ok(None);
+        }
+        if let Some(dir) = find_marked_dir(&relative) {
+            self.omit(self.root.join(dir))?;
+            return Ok(None);
+        }
+
         let new_entry_count = path.ancestors().take_while(|dir| !dir.exists()).count();
         self.spend_entries(new_entry_count.max(1))?;
         ensure_dir(path.parent().unwrap_or(&self.root))?;
         Ok(Some(path))
     }
 
+    fn is_omitted(&self, path: &Path) -> bool {
+        path.ancestors().any(|dir| self.omitted_dirs.contains(dir))
+    }
+
+    /// Removes what has been unpacked of `dir`, and skips the rest of it.
+    fn omit(&mut self, dir: PathBuf) -> io::Result<()> {
+        self.spend_entries(1)?;
+        remove_tree(&dir)?;
+        self.omitted_dirs.insert(dir);
+        Ok(())
+    }
+
     /// Creates the symbolic links, except those that dangle or lead out of the directory.
     pub(super) fn finish(self) -> io::Result<()> {
         let mut created_links = Vec::new();
         for link in &self.links {
+            // Its parent is gone, so another link could take that place and redirect it.
+            if self.is_omitted(&link.path) {
+                continue;
+            }
             let result = symlink(&link.target, &link.path);
             if lookup::ok(&link.path, result).is_some() {
                 created_links.push(&link.path);
@@ -204,6 +234,14 @@ impl Stager {
         }
         Ok(())
     }
+}
+
+/// Returns the ancestor that the relative `path` shows to be clutter or a result, if any.
+fn find_marked_dir(path: &Path) -> Option<&Path> {
+    path.ancestors().find_map(|entry| {
+        let dir = entry.parent().filter(|dir| !dir.as_os_str().is_empty())?;
+        classify_by_entry(dir, entry.file_name()?).and(Some(dir))
+    })
 }
 
 pub(super) fn invalid_data(message: String) -> io::Error {

@@ -4,50 +4,19 @@ use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
-use results::campaign::RECORDS_FILE;
-use results::outcome::{CLASS_FILE, GRADE_FILE};
-use results::run_dir::JOURNAL_FILE;
 use sandbox::lookup;
 use serde::{Deserialize, Serialize};
 use walkdir::{DirEntry, WalkDir};
 
 use super::is_archive;
 use super::language::{Language, has_extension};
+use crate::program::files::classify_walked;
 use crate::program::fingerprint::{Fingerprint, Selection};
 
 /// Maximum total size of a submission's files, after unpacking.
 pub(super) const MAX_BYTES: u64 = 512 << 20;
 /// Maximum number of files, directories and links in a submission.
 pub(super) const MAX_ENTRIES: usize = 50_000;
-
-/// Files and directories that editors, operating systems and tools leave behind.
-const CLUTTER: [&str; 15] = [
-    ".DS_Store",
-    ".built",
-    ".git",
-    ".gradle",
-    ".idea",
-    ".venv",
-    ".vscode",
-    "Thumbs.db",
-    "__MACOSX",
-    "__pycache__",
-    "desktop.ini",
-    "maelstrom.jar",
-    "maelstrom.tar.bz2",
-    "runs",
-    "venv",
-];
-
-/// Returns whether a relative path is, or is inside, something that no build needs.
-pub(super) fn is_clutter(path: &Path) -> bool {
-    let names: Vec<_> = path.iter().map(|name| name.to_string_lossy()).collect();
-    let is_cargo_output = |pair: &[std::borrow::Cow<'_, str>]| {
-        pair[0] == "target" && (pair[1] == "debug" || pair[1] == "release")
-    };
-    let is_listed = |name: &str| CLUTTER.contains(&name) || name.starts_with("._");
-    names.iter().any(|name| is_listed(name)) || names.windows(2).any(is_cargo_output)
-}
 
 /// A file, directory or archive that is part of a submission.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -92,7 +61,7 @@ impl Upload {
         // The name of a directory is not part of the copy.
         let name = (!lookup::is_dir(self.path())).then_some(&self.name);
         fingerprint.add_value(&(name, &self.damage));
-        fingerprint.add_tree(self.path(), Selection::Staged { is_skipped });
+        fingerprint.add_tree(self.path(), Selection::Staged);
         if is_archive(self.name.as_ref()) {
             fingerprint.add_all_toolchains();
         }
@@ -115,9 +84,7 @@ pub(super) fn walk(root: &Path) -> impl Iterator<Item = walkdir::Result<DirEntry
         .follow_root_links(false)
         .sort_by_file_name()
         .into_iter()
-        .filter_entry(move |entry| {
-            entry.depth() == 0 || !is_skipped(root, entry.path(), entry.file_type().is_dir())
-        })
+        .filter_entry(|entry| classify_walked(entry).is_submitted())
         .inspect(move |entry| {
             if let Err(error) = entry
                 && let Some(cause) = error.io_error()
@@ -125,26 +92,6 @@ pub(super) fn walk(root: &Path) -> impl Iterator<Item = walkdir::Result<DirEntry
                 lookup::record(root, cause);
             }
         })
-}
-
-/// Returns whether an entry below `root` is clutter or a result. Its parents must be neither.
-fn is_skipped(root: &Path, path: &Path, is_dir: bool) -> bool {
-    if !is_dir {
-        return is_clutter(path.file_name().unwrap_or_default().as_ref());
-    }
-    is_clutter(path.strip_prefix(root).unwrap_or(path)) || is_result_dir(path)
-}
-
-/// Returns whether `dir` has the results of Splitbrain or Maelstrom.
-fn is_result_dir(dir: &Path) -> bool {
-    let markers = [
-        JOURNAL_FILE,
-        RECORDS_FILE,
-        GRADE_FILE,
-        CLASS_FILE,
-        "jepsen.log",
-    ];
-    markers.iter().any(|name| lookup::exists(dir.join(name)))
 }
 
 /// Returns the files below `dir` that a compiler reads.

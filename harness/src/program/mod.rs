@@ -1,5 +1,6 @@
 //! The program to run, with its paths resolved before any change of directory.
 //!
+//! - `files`: the files that belong to a project.
 //! - `grant`: the paths that a program may access.
 //! - `environment`, `shims`: the variables by which programs are found.
 //! - `file_head`, `executable`, `shebang`, `language`: recognize the kind of a program.

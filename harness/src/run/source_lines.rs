@@ -7,7 +7,7 @@ use results::VerdictDocument;
 use results::untrusted::UntrustedDir;
 use walkdir::WalkDir;
 
-use crate::program::files::is_skipped;
+use crate::program::files::is_own_code;
 use crate::program::sandbox_policy::Trust;
 
 const MAX_SEARCHED_ENTRIES: usize = 20_000;
@@ -45,7 +45,7 @@ fn read_line(project: &Path, location: &str) -> Option<String> {
     let mut files = WalkDir::new(project)
         .min_depth(1)
         .into_iter()
-        .filter_entry(|entry| !is_skipped(entry))
+        .filter_entry(is_own_code)
         .take(MAX_SEARCHED_ENTRIES)
         .flatten()
         .filter(|entry| entry.file_name() == name);

@@ -6,8 +6,7 @@ use results::RunDir;
 use results::run_dir::RunDirError;
 use workloads::random::Seed;
 
-/// Default directory of the run store.
-pub(crate) const DEFAULT_STORE_DIR: &str = "runs";
+pub(crate) use crate::program::files::DEFAULT_STORE_DIR;
 
 /// Returns the current date and time.
 #[expect(clippy::disallowed_methods, reason = "results are named by date")]

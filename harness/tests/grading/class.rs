@@ -142,7 +142,7 @@ fn every_submitted_file_is_accounted_for() {
         ["echo_20260301_1740_b", "no-program", null],
         ["echo_20260301_1741_c", "no-program", null],
         ["outside.pdf", "no-program", null],
-        ["runs", "unreadable", null],
+        ["runs", "no-program", null],
         ["twice", "unreadable", null],
     ]);
     assert_eq!(rows, expected);

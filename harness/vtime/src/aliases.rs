@@ -54,6 +54,9 @@ pub struct PathAliases {
     to_real: Vec<Translation>,
     to_visible: Vec<Translation>,
     program_count: usize,
+    /// Returns whether the listing of a program's directory omits an entry, given its real path and
+    /// whether it is a directory.
+    pub is_unlisted: Option<fn(&Path, bool) -> bool>,
 }
 
 impl PathAliases {

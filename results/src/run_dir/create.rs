@@ -13,7 +13,7 @@ use super::{
 };
 
 /// Name of the symlink to the most recent run. It is a sibling of the workload directories.
-const LATEST_LINK: &str = "latest";
+pub const LATEST_LINK: &str = "latest";
 
 /// Names of all files and directories that a run can create in its directory.
 ///

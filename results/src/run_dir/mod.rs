@@ -33,6 +33,7 @@ use serde::{Deserialize, Serialize};
 use workloads::event::RUN_FORMAT;
 
 use crate::document::{BlameDocument, EnvironmentDocument, Evidence, VerdictDocument};
+pub use create::LATEST_LINK;
 pub(crate) use create::RUN_FILES;
 pub use error::RunDirError;
 pub use events::{EventReader, EventWriter, RecordingSummary};

@@ -20,7 +20,7 @@ use super::{NOMINAL_DURATION_S, Root, staging};
 use crate::prepare::build::{
     BuildCommand, Builder, CacheEntry, CommandError, CommandFailure, Dependencies, find_excuse,
 };
-use crate::prepare::copy_tree;
+use crate::prepare::copy_project;
 use crate::program::Program;
 use crate::program::diagnose::StopReason;
 use crate::program::sandbox_policy::builds_offline;
@@ -91,7 +91,7 @@ pub(super) async fn build(
         fs::create_dir_all(&logs_dir)?;
         fs::create_dir_all(&dir)?;
         if let Some(source) = source
-            && let Err(error) = copy_tree(source, &dir)
+            && let Err(error) = copy_project(source, &dir, |_| false)
         {
             // An unreadable project gets a new entry each time.
             let _ = remove_tree(&entry.dir);

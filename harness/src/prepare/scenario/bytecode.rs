@@ -14,7 +14,7 @@ use walkdir::{DirEntry, WalkDir};
 
 use crate::os::dir_entries;
 use crate::prepare::build::{BuildCommand, Builder, CacheEntry, CommandFailure};
-use crate::program::files::is_skipped;
+use crate::program::files::is_own_code;
 use crate::program::fingerprint::{FileVersion, Fingerprint};
 use crate::program::sandbox_policy::Trust;
 use crate::program::{Grant, Program};
@@ -45,8 +45,8 @@ impl Bytecode {
         };
 
         let python = environment.join("bin/python");
-        let packages = find_sources(&environment, |entry| entry.file_name() == OUTPUT_DIR);
-        for sources in [packages, find_sources(project, is_skipped)] {
+        let packages = find_sources(&environment, |entry| entry.file_name() != OUTPUT_DIR);
+        for sources in [packages, find_sources(project, is_own_code)] {
             bytecode
                 .dirs
                 .extend(compile(&python, project, &sources).await?);
@@ -65,12 +65,12 @@ impl Bytecode {
     }
 }
 
-fn find_sources(dir: &Path, is_skipped: fn(&DirEntry) -> bool) -> Vec<DirEntry> {
+fn find_sources(dir: &Path, is_searched: fn(&DirEntry) -> bool) -> Vec<DirEntry> {
     WalkDir::new(dir)
         .min_depth(1)
         .sort_by_file_name()
         .into_iter()
-        .filter_entry(|entry| !is_skipped(entry))
+        .filter_entry(is_searched)
         .flatten()
         .filter(|entry| {
             entry.file_type().is_file() && entry.path().extension() == Some(OsStr::new("py"))

@@ -13,7 +13,7 @@ use workloads::scenario::CheckTarget;
 
 use super::Root;
 use super::programs::Programs;
-use crate::prepare::copy_tree_with_links;
+use crate::prepare::copy_project;
 use crate::program::fingerprint::FileVersion;
 
 /// A root directory in which its steps have run.
@@ -115,7 +115,7 @@ pub(super) fn stage(
 /// Copies `from`, if there is one. Links to its virtual environments, and returns their paths.
 fn copy_root(from: Option<&Path>, to: &Path) -> io::Result<Vec<PathBuf>> {
     match from {
-        Some(from) => copy_tree_with_links(from, to, |dir| lookup::is_file(dir.join("pyvenv.cfg"))),
+        Some(from) => copy_project(from, to, |dir| lookup::is_file(dir.join("pyvenv.cfg"))),
         None => Ok(Vec::new()),
     }
 }
@@ -212,7 +212,7 @@ mod tests {
             "client/main.go",
             "client/result.txt",
             ".git/config",
-            "runs/1/plan.json",
+            "runs/1/journal.jsonl.zst",
         ] {
             let path = from.path().join(file);
             fs::create_dir_all(path.parent().expect("has a parent")).expect("create");

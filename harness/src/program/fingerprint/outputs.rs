@@ -1,4 +1,4 @@
-//! Recognizes Splitbrain's own results among the files of a project.
+//! Recognizes Splitbrain's own reports and logs among the files of a project.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -8,9 +8,6 @@ use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 use std::time::UNIX_EPOCH;
 
-use results::campaign::{CampaignDir, MANIFEST_FILE};
-use results::outcome::{CLASS_FILE, GRADE_FILE};
-use results::run_dir::{JOURNAL_FILE, read_schema};
 use sandbox::lookup;
 
 use crate::os::dir_entries;
@@ -87,16 +84,6 @@ pub(super) fn recorded_outputs() -> BTreeSet<FileId> {
         outputs.extend(dir_entries(&dir).filter_map(|entry| FileId::parse(&entry.file_name())));
     }
     outputs
-}
-
-/// Returns whether the entry `name` shows that `dir` holds a run, a grade or a campaign. A project
-/// may have its own files with the more common of these names.
-pub(super) fn marks_result_dir(dir: &Path, name: &OsStr) -> bool {
-    if name == GRADE_FILE || name == CLASS_FILE {
-        let schema = read_schema(&dir.join(name)).unwrap_or_default();
-        return schema.is_some_and(|schema| schema.starts_with("splitbrain/"));
-    }
-    name == JOURNAL_FILE || (name == MANIFEST_FILE && CampaignDir(dir).read_manifest().is_ok())
 }
 
 /// Returns whether `name` is that of a file that is being written atomically.

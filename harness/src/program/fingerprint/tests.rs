@@ -5,10 +5,6 @@ use std::process::Command;
 
 use super::*;
 
-const STAGED: Selection = Selection::Staged {
-    is_skipped: |_, _, _| false,
-};
-
 fn shell(dir: &Path, script: &str) {
     let status = Command::new("sh")
         .args(["-ec", script])
@@ -71,20 +67,21 @@ fn index_notices_edit_that_keeps_size_and_time() {
         !contents::is_recent(&metadata)
     });
 
-    let before = hash(temp.path(), STAGED);
-    assert_eq!(hash(temp.path(), STAGED), before);
+    let before = hash(temp.path(), Selection::Staged);
+    assert_eq!(hash(temp.path(), Selection::Staged), before);
 
     fs::write(&file, vec![1; 1 << 17]).unwrap();
     let handle = fs::File::open(&file).unwrap();
     handle.set_modified(metadata.modified().unwrap()).unwrap();
-    assert_ne!(hash(temp.path(), STAGED), before);
+    assert_ne!(hash(temp.path(), Selection::Staged), before);
 }
 
 #[test]
 fn links_of_a_submission_are_not_followed() {
     let temp = tempfile::tempdir().unwrap();
     shell(temp.path(), "mkdir ada; touch secret; ln -s ../secret ada");
-    let hashes = || ["ada", "ada/secret"].map(|root| hash(&temp.path().join(root), STAGED));
+    let hashes =
+        || ["ada", "ada/secret"].map(|root| hash(&temp.path().join(root), Selection::Staged));
 
     let before = hashes();
     shell(temp.path(), "echo 1 > secret");
@@ -97,5 +94,8 @@ fn unread_file_is_never_unchanged() {
     let sparse = fs::File::create(temp.path().join("sparse")).unwrap();
     sparse.set_len(3 << 30).unwrap();
 
-    assert_ne!(hash(temp.path(), STAGED), hash(temp.path(), STAGED));
+    assert_ne!(
+        hash(temp.path(), Selection::Staged),
+        hash(temp.path(), Selection::Staged)
+    );
 }

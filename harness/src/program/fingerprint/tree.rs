@@ -1,17 +1,16 @@
 //! Adds the files of a directory to a fingerprint.
 
 use std::collections::BTreeSet;
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsStr;
 use std::fs::Metadata;
 use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
-use sandbox::lookup;
-
 use super::Fingerprint;
 use super::contents::HashIndex;
-use super::outputs::{FileId, is_temporary, marks_result_dir, recorded_outputs};
+use super::outputs::{FileId, is_temporary, recorded_outputs};
+use crate::program::files::{FileClass, classify, classify_by_path, classify_listed};
 use crate::program::sandbox_policy::{Trust, cache_dir, state_dir};
 
 /// The part of a directory that is an input.
@@ -20,11 +19,16 @@ pub(crate) enum Selection {
     /// All that a program can read in it, and the targets of its symbolic links.
     Readable,
     /// The untrusted files that are staged for a build. Links are not followed.
-    Staged {
-        /// Returns whether staging leaves out an entry, given the root, its path and whether it is
-        /// a directory.
-        is_skipped: fn(&Path, &Path, bool) -> bool,
-    },
+    Staged,
+}
+
+impl Selection {
+    fn includes(self, class: FileClass) -> bool {
+        match self {
+            Self::Readable => class.is_significant(),
+            Self::Staged => class.is_submitted(),
+        }
+    }
 }
 
 impl Fingerprint {
@@ -38,7 +42,7 @@ impl Fingerprint {
 
     fn try_add_tree(&mut self, root: &Path, selection: Selection) -> io::Result<()> {
         let mut root = root.to_owned();
-        if let Selection::Staged { .. } = selection {
+        if let Selection::Staged = selection {
             self.budget.distrust();
         } else {
             root = root.canonicalize()?;
@@ -46,10 +50,7 @@ impl Fingerprint {
             if !is_new {
                 return Ok(());
             }
-            for dir in [cache_dir(), state_dir(), Some("runs".into())]
-                .iter()
-                .flatten()
-            {
+            for dir in [cache_dir(), state_dir()].iter().flatten() {
                 self.exclude(dir);
             }
         }
@@ -125,8 +126,7 @@ impl TreeWalk<'_> {
         entries.sort_unstable_by(|(left, _), (right, _)| left.cmp(right));
 
         if dir != self.root {
-            let is_marker = |(name, _): &(OsString, _)| marks_result_dir(dir, name);
-            if matches!(self.selection, Selection::Readable) && entries.iter().any(is_marker) {
+            if !self.selection.includes(classify_listed(dir, &entries)) {
                 return Ok(());
             }
             if !self.fingerprint.is_portable {
@@ -149,16 +149,18 @@ impl TreeWalk<'_> {
     }
 
     fn is_skipped(&self, path: &Path, name: &OsStr, is_dir: bool) -> bool {
-        if let Selection::Staged { is_skipped } = self.selection {
-            return is_skipped(self.root, path, is_dir);
+        // The contents of a directory are classified when it is listed.
+        let class = if is_dir {
+            classify_by_path(path)
+        } else {
+            Some(classify(path, false))
+        };
+        if class.is_some_and(|class| !self.selection.includes(class)) {
+            return true;
         }
 
-        let is_store = name == "runs" && is_dir && lookup::is_symlink(path.join("latest"));
-        is_store
-            || name == ".git"
-            || name == "__pycache__"
-            || is_temporary(name)
-            || self.fingerprint.covered_paths.contains(path.as_os_str())
+        matches!(self.selection, Selection::Readable)
+            && (is_temporary(name) || self.fingerprint.covered_paths.contains(path.as_os_str()))
     }
 
     /// Adds a regular file or a symbolic link. Sockets, pipes and devices have no contents.

@@ -9,6 +9,7 @@ use vtime::PathAliases;
 use super::env_vars::runtime_dirs;
 use super::files::{installation_root, is_shared, real_path, submission_root};
 use crate::program::environment::restored_environment;
+use crate::program::files::classify;
 use crate::program::{Grant, Program};
 
 /// Returns the names for the directory that contains the nodes' own, and for the directories of
@@ -25,6 +26,9 @@ pub(crate) fn path_aliases<'a>(
     }
 
     let mut aliases = PathAliases::new(&real_path(nodes_dir));
+    // These entries differ between the checkouts of a program.
+    aliases.is_unlisted = Some(|path, is_dir| !classify(path, is_dir).is_significant());
+
     let mut known_paths = BTreeSet::new();
     for path in &paths {
         let is_new = known_paths.insert(path);

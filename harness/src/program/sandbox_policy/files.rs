@@ -16,6 +16,7 @@ use super::env_vars::runtime_dirs;
 use super::{Settings, Trust, WorkerSettings};
 use crate::os::dir_entries;
 use crate::program::environment::env_var;
+use crate::program::files::private_paths;
 use crate::program::{Grant, Program, find_in_path, shebang_interpreters};
 
 /// Executables in `PATH` that are often symlinks into an installation elsewhere.
@@ -30,8 +31,6 @@ const RUNTIMES: [&str; 7] = [
 ];
 /// Directories next to `bin` or `shims` that identify a runtime installation.
 const INSTALLATION_MARKERS: [&str; 4] = ["installs", "lib", "libexec", "versions"];
-/// Entries of a program's folder that are hidden because they may contain secrets or results.
-const PRIVATE_ENTRIES: [&str; 5] = [".env", ".envrc", ".git", ".npmrc", "runs"];
 /// The entries of a cache that have not been used for this long are deleted.
 const MAX_CACHE_AGE: Duration = Duration::from_secs(14 * 24 * 3600);
 
@@ -80,7 +79,7 @@ pub(super) fn build_view(program: &Program, nodes_dir: &Path, settings: &Setting
     if program.dir.is_some() {
         view.set_access(Access::Read, ["/etc/resolv.conf"]);
     }
-    hide_private_entries(&mut view, &cwd);
+    view.set_access(Access::Hidden, private_paths(&cwd));
     view.set_access(Access::Read, &settings.flags.sandbox_read);
 
     view.set_access(Access::Hidden, state_dir());
@@ -162,7 +161,7 @@ fn add_folder(view: &mut View, path: &Path) {
 
     if !is_shared(folder) {
         view.set_access(Access::Read, [folder]);
-        hide_private_entries(view, folder);
+        view.set_access(Access::Hidden, private_paths(folder));
     } else if let Some(extension) = path.extension() {
         let modules = dir_entries(folder)
             .map(|entry| entry.path())
@@ -181,17 +180,6 @@ pub(super) fn add_node_packages(view: &mut View, folder: &Path) {
         Access::Read,
         packages.filter(|path| !lookup::is_symlink(path)),
     );
-}
-
-/// Hides the `PRIVATE_ENTRIES` of `dir`. Symlinks and Python virtual environments, which may be
-/// named `.env`, are exempt.
-fn hide_private_entries(view: &mut View, dir: &Path) {
-    for name in PRIVATE_ENTRIES {
-        let path = dir.join(name);
-        if !lookup::is_symlink(&path) && !lookup::exists(path.join("pyvenv.cfg")) {
-            view.set_access(Access::Hidden, [path]);
-        }
-    }
 }
 
 /// Exposes the installation that an interpreter resolves to, and its virtual environment if it has

@@ -3,9 +3,10 @@
 //! The tracer reads a directory when its listing starts. The offset of the descriptor is then an
 //! index into that snapshot, so that `rewinddir` and `seekdir` work.
 
+use std::ffi::OsStr;
 use std::fs::{self, FileType};
 use std::io;
-use std::os::unix::ffi::OsStringExt;
+use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::os::unix::fs::FileTypeExt;
 use std::path::Path;
 
@@ -17,10 +18,6 @@ use crate::aliases::HIDDEN_PREFIX;
 use crate::model::files::{NODE_SHM_DIR, Volume, inode_number};
 use crate::tracer::World;
 
-/// The entries that differ between checkouts of a program, and are left out of its listings.
-const UNLISTED: &[&str] = &[".git", "__pycache__", "runs"];
-/// Below the top, `runs` may be a module.
-const UNLISTED_BELOW_TOP: &[&str] = &[".git", "__pycache__"];
 /// The offset of the name in a `struct linux_dirent64`.
 const NAME_OFFSET: usize = 19;
 
@@ -72,10 +69,20 @@ pub(super) fn getdents(world: &mut World, call: &Syscall) -> SyscallAction {
         return fail_with(libc::EBADF);
     };
 
+    let omits = world.aliases().is_unlisted;
+    let is_program = Volume::of_path(&path) == Volume::Program;
+    let is_unlisted = |entry: &Entry| {
+        if !is_program {
+            return entry.name == NODE_SHM_DIR.as_bytes();
+        }
+        let real_path = Path::new(OsStr::from_bytes(&target)).join(OsStr::from_bytes(&entry.name));
+        omits.is_some_and(|omits| omits(&real_path, entry.kind == libc::DT_DIR))
+    };
+
     let snapshot = world.thread_process_mut(call.thread).listings.remove(&fd);
     let records = match snapshot {
         Some(records) if start > 0 => records,
-        _ => match read_records(&call.fd_link(fd), &path, ids) {
+        _ => match read_records(&call.fd_link(fd), &path, ids, is_unlisted) {
             Ok(records) => records,
             Err(error) => return fail_with(error.raw_os_error().unwrap_or(libc::EIO)),
         },
@@ -101,13 +108,12 @@ pub(super) fn getdents(world: &mut World, call: &Syscall) -> SyscallAction {
 
 /// Returns a `struct linux_dirent64` for each entry of `dir`, which programs see at `path`.
 /// In `/proc`, `ids` replaces the entries.
-fn read_records(dir: &Path, path: &str, ids: Option<Vec<i32>>) -> io::Result<Vec<Vec<u8>>> {
-    let unlisted = match Volume::of_path(path) {
-        Volume::Program if path.ends_with("/_") => UNLISTED,
-        Volume::Program => UNLISTED_BELOW_TOP,
-        _ => &[NODE_SHM_DIR],
-    };
-
+fn read_records(
+    dir: &Path,
+    path: &str,
+    ids: Option<Vec<i32>>,
+    is_unlisted: impl Fn(&Entry) -> bool,
+) -> io::Result<Vec<Vec<u8>>> {
     let listing = fs::read_dir(dir)?;
     let mut entries = Vec::new();
     if let Some(ids) = ids {
@@ -119,9 +125,9 @@ fn read_records(dir: &Path, path: &str, ids: Option<Vec<i32>>) -> io::Result<Vec
             let entry = entry?;
             let name = entry.file_name().into_vec();
             let kind = entry.file_type().map_or(libc::DT_UNKNOWN, entry_type);
-            let is_unlisted = unlisted.iter().any(|other| name == other.as_bytes());
-            if !is_unlisted && !name.starts_with(HIDDEN_PREFIX.as_bytes()) {
-                entries.push(Entry { name, kind });
+            let entry = Entry { name, kind };
+            if !is_unlisted(&entry) && !entry.name.starts_with(HIDDEN_PREFIX.as_bytes()) {
+                entries.push(entry);
             }
         }
     }
