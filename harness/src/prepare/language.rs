@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::program::{HEAD_BYTES, is_executable_format, read_head};
+use crate::program::{HEAD_BYTES, Shebang, is_executable_format, read_head};
 
 /// The language of a source file, or the format of a compiled one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -90,33 +90,4 @@ pub(super) fn has_extension(path: &Path, extensions: &[&str]) -> bool {
     path.extension()
         .and_then(|extension| extension.to_str())
         .is_some_and(|extension| extensions.contains(&extension))
-}
-
-/// The interpreter in the first line of a script.
-pub(super) struct Shebang<'a> {
-    /// The interpreter as written, without `env`.
-    pub(super) command: &'a str,
-    /// The file name of the interpreter.
-    pub(super) name: &'a str,
-    /// The options that consist of letters, digits and dashes, such as `-u`.
-    pub(super) options: Vec<&'a str>,
-}
-
-impl<'a> Shebang<'a> {
-    pub(super) fn parse(text: &'a str) -> Option<Self> {
-        let line = text.trim_start_matches('\u{feff}').lines().next()?;
-        let mut words = line
-            .strip_prefix("#!")?
-            .split_ascii_whitespace()
-            .skip_while(|word| word.ends_with("/env") || word.starts_with('-'));
-        let command = words.next()?;
-
-        let is_plain = |character: char| character == '-' || character.is_ascii_alphanumeric();
-        let is_option = |word: &&str| word.starts_with('-') && word.chars().all(is_plain);
-        Some(Self {
-            command,
-            name: command.rsplit('/').next()?,
-            options: words.filter(is_option).collect(),
-        })
-    }
 }

@@ -4,31 +4,11 @@ use std::fs;
 use std::io::Read;
 use std::path::Path;
 
-use super::shebang::program_of_env;
-use super::{find_in_path, is_executable_file};
 use crate::os::dir_entries;
 
 const ELF_MAGIC: &[u8] = b"\x7fELF";
 /// Magic numbers of macOS executables: 64-bit Mach-O and universal binaries.
 const MACH_O_MAGIC: [&[u8]; 2] = [b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba"];
-
-/// Returns the interpreter that a shebang line names if it is not installed. `line` excludes the
-/// `#!`.
-pub(super) fn missing_interpreter(line: &str) -> Option<String> {
-    let mut words = line.split_ascii_whitespace();
-    let interpreter = words.next()?;
-    if !is_executable_file(Path::new(interpreter)) {
-        return Some(interpreter.to_owned());
-    }
-    if !interpreter.ends_with("/env") {
-        return None;
-    }
-
-    let program = program_of_env(words)?;
-    let is_installed =
-        program.contains('/') || find_in_path(Path::new(program), Path::new("/")).is_some();
-    (!is_installed).then(|| program.to_owned())
-}
 
 /// Returns true if the kernel can execute a file that starts with `head` and has no shebang. Also
 /// returns true if this cannot be determined.
@@ -123,19 +103,5 @@ mod tests {
             "text that is truncated in the middle of a character"
         );
         assert!(!is_executable_format(b""));
-    }
-
-    #[test]
-    fn shebang_may_use_env_with_options() {
-        assert_eq!(missing_interpreter("/bin/sh -e"), None);
-        assert_eq!(missing_interpreter(" /usr/bin/env sh"), None);
-        assert_eq!(
-            missing_interpreter("/usr/bin/env -S A=b no-such -u"),
-            Some("no-such".into())
-        );
-        assert_eq!(
-            missing_interpreter("/no/such/env sh"),
-            Some("/no/such/env".into())
-        );
     }
 }

@@ -4,9 +4,8 @@ use std::path::Path;
 
 use workloads::event::Language;
 
-use super::Program;
 use super::file_head::read_head;
-use super::shebang::program_of_env;
+use super::{Program, Shebang};
 
 /// The file extensions and interpreter names that identify each language.
 const LANGUAGES: &[(Language, &[&str])] = &[
@@ -96,14 +95,7 @@ fn interpreter_name(path: &Path) -> Option<String> {
 /// Returns the interpreter name in a shebang line, such as `python` for
 /// `#!/usr/bin/env -S python3 -u`.
 fn shebang_interpreter(line: &str) -> Option<String> {
-    let mut words = line.strip_prefix("#!")?.split_ascii_whitespace();
-    let first = words.next()?;
-    let program = if first.ends_with("/env") {
-        program_of_env(words)?
-    } else {
-        first
-    };
-    interpreter_name(Path::new(program))
+    interpreter_name(Path::new(Shebang::parse(line)?.command))
 }
 
 #[cfg(test)]

@@ -31,7 +31,7 @@ use sandbox::lookup;
 pub(crate) use executable::is_executable_format;
 pub(crate) use file_head::{HEAD_BYTES, read_head};
 pub use grant::{DerivedArgs, Grant};
-pub(crate) use shebang::shebang_interpreters;
+pub(crate) use shebang::{Shebang, shebang_interpreters};
 
 /// The program that the user asked to run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]

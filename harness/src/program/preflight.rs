@@ -10,9 +10,9 @@ use std::path::{Path, PathBuf};
 use sandbox::lookup;
 use workloads::event::StartError;
 
-use super::executable::{is_executable_format, missing_interpreter, suggest_shebang};
+use super::executable::{is_executable_format, suggest_shebang};
 use super::file_head::{HEAD_BYTES, read_head};
-use super::{Program, is_executable_file};
+use super::{Program, Shebang, is_executable_file};
 use crate::os::dir_entries;
 
 impl Program {
@@ -96,7 +96,7 @@ fn check_format(file: &Path) -> Result<(), StartError> {
     };
 
     let file = file.to_owned();
-    let Some(rest) = head.strip_prefix(b"#!") else {
+    if !head.starts_with(b"#!") {
         if is_executable_format(&head) {
             return Ok(());
         }
@@ -104,13 +104,15 @@ fn check_format(file: &Path) -> Result<(), StartError> {
             suggested_shebang: suggest_shebang(&file, &head).map(str::to_owned),
             file,
         });
-    };
+    }
 
-    let line = rest.split(|byte| *byte == b'\n').next().unwrap_or_default();
-    let line = String::from_utf8_lossy(line);
-    match missing_interpreter(line.trim_end_matches('\r')) {
+    let text = String::from_utf8_lossy(&head);
+    let Some(shebang) = Shebang::parse(&text) else {
+        return Ok(());
+    };
+    match shebang.missing_interpreter().map(str::to_owned) {
         Some(interpreter) => Err(StartError::MissingInterpreter { file, interpreter }),
-        None if line.ends_with('\r') => Err(StartError::CrlfLineEndings { file }),
+        None if shebang.has_crlf => Err(StartError::CrlfLineEndings { file }),
         None => Ok(()),
     }
 }

@@ -7,10 +7,10 @@ use sandbox::lookup;
 
 use super::{BuildStep, is_installed, output_dir};
 use crate::prepare::build::Dependencies;
-use crate::prepare::language::{Language, Shebang};
+use crate::prepare::language::Language;
 use crate::prepare::project::{Project, SourceFile, python_top_level_imports};
 use crate::prepare::python::PythonNeeds;
-use crate::program::Program;
+use crate::program::{Program, Shebang};
 
 const PYTHON_SCRIPT: &str = include_str!("scripts/python.sh");
 const NPM_SCRIPT: &str = include_str!("scripts/npm.sh");
