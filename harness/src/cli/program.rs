@@ -1,11 +1,14 @@
 //! Resolves `--bin`, building the program if necessary.
 
+use std::path::{Path, PathBuf};
+
+use clap::builder::{PathBufValueParser, TypedValueParser};
 use results::Exit;
 use sandbox::lookup;
 
 use super::FatalError;
 use crate::prepare::{BuildOptions, PrepareErrorKind, prepare_program};
-use crate::program::Program;
+use crate::program::{Program, find_in_path};
 use crate::workers::build_runtime;
 
 /// Returns a program that can be started, given an executable, a source file, a project directory
@@ -25,6 +28,31 @@ pub(crate) fn prepare(given: Program, exercise: &str) -> Result<Program, FatalEr
         let exit = Exit::from_verdict(error.kind.verdict());
         FatalError::new(exit, format!("{name}: {error}{details}"))
     })
+}
+
+/// Parses the argument of `--bin`.
+pub(crate) fn bin_parser() -> impl TypedValueParser<Value = PathBuf> {
+    PathBufValueParser::new().try_map(|bin| {
+        refuse_ambiguous_name(&bin, Path::new("."))?;
+        Ok::<_, FatalError>(bin)
+    })
+}
+
+/// Fails if `bin` is the name of an entry of `dir`, and of another program in `PATH`.
+pub(crate) fn refuse_ambiguous_name(bin: &Path, dir: &Path) -> Result<(), FatalError> {
+    if Program::new(bin, &[]).is_bare_name()
+        && let Some(local) = lookup::canonicalize(dir.join(bin))
+        && let Some(installed) = find_in_path(bin, dir)
+        && lookup::canonicalize(&installed) != Some(local)
+    {
+        return Err(FatalError::usage(format!(
+            "`{name}` is both a local path and an installed program. Write ./{name} for yours, or \
+             {} for the installed one.",
+            installed.display(),
+            name = bin.display(),
+        )));
+    }
+    Ok(())
 }
 
 /// Returns the usage error for a missing `--bin`.

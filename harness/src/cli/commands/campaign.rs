@@ -21,7 +21,7 @@ use crate::cli::flags::program_args::find_own_flag;
 use crate::cli::flags::report_flags::ReportFlags;
 use crate::cli::flags::strictness::Strictness;
 use crate::cli::output::Output;
-use crate::cli::program::prepare;
+use crate::cli::program::{prepare, refuse_ambiguous_name};
 use crate::cli::{FatalError, scenario};
 use crate::program::Program;
 use crate::supervisor::ClockMode;
@@ -269,7 +269,10 @@ fn resolve_program(
     let program = match spec.bin.as_str() {
         "" => None,
         "splitbrain" => Some(Program::new(std::env::current_exe()?, &spec.args)),
-        bin => Some(Program::new(bin, &spec.args).to_absolute(base_dir)),
+        bin => {
+            refuse_ambiguous_name(bin.as_ref(), base_dir)?;
+            Some(Program::new(bin, &spec.args).to_absolute(base_dir))
+        }
     };
     if program.is_none() && scenario.needs_bin() {
         let name = &spec.name;

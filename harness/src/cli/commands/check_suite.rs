@@ -13,6 +13,7 @@ use workloads::{Variant, resolve_workload};
 use super::grade_progress::ProgressReporter;
 use crate::cli::flags::format::Format;
 use crate::cli::output::Output;
+use crate::cli::program::{bin_parser, refuse_ambiguous_name};
 use crate::cli::{FatalError, suite};
 use crate::grade::mutation::reference::{is_reference_bug, reference_program};
 use crate::grade::mutation::suite_check::SuiteCheck;
@@ -34,7 +35,7 @@ pub(crate) struct CheckSuiteArgs {
     /// Program that is known to be correct [default: the reference node]
     ///
     /// Only built-in workloads have a reference node.
-    #[arg(long, value_name = "PATH")]
+    #[arg(long, value_name = "PATH", value_parser = bin_parser())]
     bin: Option<PathBuf>,
 
     /// Arguments for the --bin program.
@@ -234,6 +235,7 @@ fn parse_broken_arg(
         return Ok((None, Some(path.to_owned())));
     }
     if path.is_file() {
+        refuse_ambiguous_name(path, Path::new("."))?;
         return Ok((Some(Program::new(path, &[])), dir));
     }
 

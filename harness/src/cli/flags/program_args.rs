@@ -8,6 +8,7 @@ use workloads::random::Seed;
 use super::format::Format;
 use super::report_flags::ReportFlags;
 use crate::cli::FatalError;
+use crate::cli::program::bin_parser;
 use crate::program::Program;
 use crate::supervisor::ClockMode;
 use crate::workers::LimitFlags;
@@ -40,7 +41,7 @@ pub(crate) struct ProgramArgs {
     /// The node program: an executable, a source file, a project directory or an archive.
     ///
     /// Sources are built if necessary. Each node runs in its own working directory.
-    #[arg(long, value_name = "PATH")]
+    #[arg(long, value_name = "PATH", value_parser = bin_parser())]
     pub(crate) bin: Option<PathBuf>,
 
     /// Arguments for the node program.

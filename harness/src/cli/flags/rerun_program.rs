@@ -11,6 +11,7 @@ use results::run_dir::{PLAN_FILE, has_recording};
 use workloads::resolve_scenario;
 
 use crate::cli::output::Output;
+use crate::cli::program::bin_parser;
 use crate::cli::store::unpack_if_bundle;
 use crate::cli::{FatalError, scenario};
 use crate::os::terminal::Stream;
@@ -29,7 +30,7 @@ pub(crate) struct RerunProgram {
     /// Run this program instead of the recorded one.
     ///
     /// Use this option for a bundle or a run whose program has moved.
-    #[arg(long, value_name = "PATH")]
+    #[arg(long, value_name = "PATH", value_parser = bin_parser())]
     bin: Option<PathBuf>,
 
     /// Arguments for the --bin program.
