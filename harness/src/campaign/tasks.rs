@@ -58,16 +58,17 @@ impl Task for RunTask {
     fn execute(self, dir: &Path, executor: &mut Executor) -> Result<RunRecord, FatalError> {
         let dir = dir.join(&self.record.id);
         let mut run = self.run_or_reuse(&dir, executor)?;
-        if run.machine_failed {
+        if run.has_machine_failed() {
             run = self.run_or_reuse(&dir, executor)?;
         }
 
-        let is_unexpected = run.verdict == Verdict::Invalid && !self.must_fail && !run.interrupted;
+        let is_unexpected =
+            run.verdict == Verdict::Invalid && !self.must_fail && !run.is_interrupted();
         let mut flaky = false;
         if is_unexpected {
             let rerun_dir = dir.with_extension("again");
             let rerun = self.run_or_reuse(&rerun_dir, executor)?;
-            flaky = rerun.verdict != Verdict::Invalid && !rerun.machine_failed;
+            flaky = rerun.verdict != Verdict::Invalid && !rerun.has_machine_failed();
             remove_tree(&rerun_dir)?;
         }
 
@@ -103,9 +104,9 @@ impl RunTask {
     ) -> Result<VerdictDocument, FatalError> {
         if !lookup::is_symlink(dir)
             && let Ok(earlier) = read_verdict(dir)
-            && !earlier.interrupted
+            && !earlier.is_interrupted()
             && !earlier.is_worth_retrying()
-            && earlier.error.is_none()
+            && earlier.circumstances.error.is_none()
         {
             return Ok(earlier);
         }

@@ -1,6 +1,7 @@
 //! Cancellation of a run in progress.
 
-use crate::program::diagnose::StopReason;
+use results::document::StopReason;
+
 use crate::supervisor::cancellation::Cancellation;
 
 /// A handle through which a driver waits for a stop request and records its reason.

@@ -31,7 +31,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use checker::Verdict;
-use results::document::{GradeDocument, ItemResult, TimeMode};
+use results::document::{GradeDocument, ItemResult, StopReason, TimeMode};
 use results::{Exit, VerdictDocument};
 use workloads::campaign::Timing;
 use workloads::random::Seed;
@@ -39,7 +39,6 @@ use workloads::suite::transcript::Case;
 use workloads::suite::{Item, ItemKind, Suite};
 
 use crate::prepare::{BuildOptions, prepare_program};
-use crate::program::diagnose::StopReason;
 use crate::program::{Program, program_argv};
 use crate::run::RunRequest;
 use crate::run::transcript::{Termination, run_transcript};
@@ -254,7 +253,6 @@ impl<'a> Grader<'a> {
 
         self.observer.on_item_start(item);
         let result = run(self).await;
-        let result = points::excuse_missing_library(item, &result, &result.runs).unwrap_or(result);
         self.observer.on_step_finish(Some(&result));
         result
     }
@@ -293,19 +291,16 @@ impl<'a> Grader<'a> {
             self.looping_programs.push(program);
         }
 
-        match result.as_ref().map(|run| &run.termination) {
-            Ok(Termination::Cancelled(cause)) if cause.suspects_machine() => {
-                points::suspected_machine_failure(item, cause.to_string())
-            }
-            Ok(Termination::Cancelled(cause)) if !matches!(cause, StopReason::Limit(_)) => {
-                self.interrupted = cause.is_interrupt();
-                points::machine_failure(item, cause.to_string())
-            }
-            _ => points::score_transcript(
-                item,
-                result.map_err(|error| format!("{}: {error}", dir.display())),
-            ),
+        if let Ok(run) = &result {
+            self.interrupted = run
+                .stop_reason
+                .as_ref()
+                .is_some_and(StopReason::is_interrupt);
         }
+        points::score_transcript(
+            item,
+            result.map_err(|error| format!("{}: {error}", dir.display())),
+        )
     }
 
     /// Runs all items except plain transcripts, one at a time.

@@ -6,20 +6,17 @@ use checker::Verdict;
 use checker::report::{AnomalyKind, CheckCategory, Score};
 use results::VerdictDocument;
 use results::document::{
-    GradeDocument, ItemResult, MACHINE_FAILED, MACHINE_OR_PROGRAM, Mismatch, NodeReport,
+    GradeDocument, ItemResult, MACHINE_FAILED, MACHINE_OR_PROGRAM, Mismatch, NodeReport, StopReason,
 };
-use results::quote::escape_and_truncate_end;
 use workloads::suite::transcript::{TranscriptResult, render_side_by_side};
 use workloads::suite::{Item, Suite, transcript};
 
-use crate::prepare::{PrepareError, find_missing_library};
+use crate::prepare::PrepareError;
 use crate::program::diagnose::CrashInfo;
 use crate::run::transcript::{Termination, TranscriptRun};
 
 /// Width of the side-by-side diff, in terminal columns.
 const DIFF_COLUMNS: usize = 80;
-/// Maximum length of a line of stderr that a note quotes.
-const MAX_QUOTED_CHARS: usize = 200;
 
 /// Scores a transcript item from its run, or from the error that prevented the run.
 pub(super) fn score_transcript(item: &Item, outcome: Result<TranscriptRun, String>) -> ItemResult {
@@ -27,6 +24,16 @@ pub(super) fn score_transcript(item: &Item, outcome: Result<TranscriptRun, Strin
         Ok(run) => run,
         Err(error) => return machine_failure(item, format!("could not be run: {error}")),
     };
+    if run.result.verdict == Verdict::Unknown
+        && let Some(reason) = &run.stop_reason
+    {
+        if reason.suspects_machine() {
+            return suspected_machine_failure(item, reason.to_string());
+        }
+        if !matches!(reason, StopReason::Limit(_)) {
+            return machine_failure(item, reason.to_string());
+        }
+    }
     if matches!(run.termination, Termination::StartFailed(..)) {
         // The program never started, so do not report its missing output.
         return ItemResult {
@@ -205,12 +212,12 @@ fn worst_run(runs: &[Result<VerdictDocument, String>], expect: Verdict) -> Optio
 /// Returns the cause for an item if the machine has spoiled any of its runs, or may have.
 fn machine_cause(runs: &[Result<VerdictDocument, String>]) -> Option<&'static str> {
     let has_machine_failed = runs.iter().any(|run| match run {
-        Ok(run) => run.machine_failed,
+        Ok(run) => run.has_machine_failed(),
         Err(_) => true,
     });
     if has_machine_failed {
         Some(MACHINE_FAILED)
-    } else if runs.iter().flatten().any(|run| run.machine_suspected) {
+    } else if runs.iter().flatten().any(|run| run.suspects_machine()) {
         Some(MACHINE_OR_PROGRAM)
     } else {
         None
@@ -314,39 +321,11 @@ pub(super) fn score_sub_suite(item: &Item, grade: &GradeDocument) -> ItemResult 
 
 /// Returns the result of an item that was skipped because the startup check failed.
 pub(super) fn start_failure_result(item: &Item, start: &VerdictDocument) -> ItemResult {
-    let result = ItemResult {
+    ItemResult {
         cause: start.cause().to_owned(),
         note: format!("not run: {}", start.summary),
         ..base_result(item, Verdict::Invalid)
-    };
-    excuse_missing_library(item, &result, std::slice::from_ref(start)).unwrap_or(result)
-}
-
-/// Returns an `unknown` result in place of a failure, if the program achieved nothing in `runs`
-/// because a library is not installed.
-pub(super) fn excuse_missing_library(
-    item: &Item,
-    result: &ItemResult,
-    runs: &[VerdictDocument],
-) -> Option<ItemResult> {
-    if result.verdict != Verdict::Invalid || item.is_sub_suite() {
-        return None;
     }
-
-    let mut stderr_lines = Vec::new();
-    for run in runs.iter().filter(|run| run.stats.ops.ok == 0) {
-        for node in run.nodes.iter().filter(|node| node.exit.is_some()) {
-            stderr_lines.extend(&node.stderr_tail);
-        }
-    }
-    stderr_lines.extend(&result.stderr_tail);
-
-    let line = find_missing_library(stderr_lines)?;
-    let note = format!(
-        "a library is missing: {}. Install it, or list it in the project's dependencies.",
-        escape_and_truncate_end(line, MAX_QUOTED_CHARS)
-    );
-    Some(suspected_machine_failure(item, note))
 }
 
 /// Returns an `unknown` result for an item that could not be run or checked.

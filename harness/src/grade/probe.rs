@@ -75,7 +75,7 @@ impl Prober {
             .await
             .map_err(|error| machine_error(error.to_string()))?;
 
-        if document.machine_failed {
+        if document.has_machine_failed() {
             return Err(machine_error(document.summary));
         }
         if document.is_worth_retrying() {

@@ -146,7 +146,7 @@ impl Grader<'_> {
         self.stop.limits.has_looped = false;
 
         let document = result?;
-        self.interrupted = document.interrupted;
+        self.interrupted = document.is_interrupted();
         if has_infinite_loop(&document) {
             self.looping_programs.push(request.program.clone());
         }

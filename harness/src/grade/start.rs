@@ -51,7 +51,7 @@ impl Grader<'_> {
 
         // Ignore an error here. The items hit the same error and report it.
         let document = result.ok()?;
-        self.interrupted = document.interrupted;
+        self.interrupted = document.is_interrupted();
         let all_send_init = items.iter().all(sends_init);
         let passed = is_ready || (was_spawned && !all_send_init);
         if passed || document.verdict != Verdict::Invalid {

@@ -32,11 +32,7 @@ fn document(check: &str, verdict: Verdict) -> VerdictDocument {
         stats: Stats::default(),
         nodes: Vec::new(),
         evidence: Evidence::default(),
-        interrupted: false,
-        limit: None,
-        machine_failed: false,
-        machine_suspected: false,
-        error: None,
+        circumstances: Default::default(),
         run_dir: String::new(),
     }
 }

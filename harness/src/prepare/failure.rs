@@ -1,33 +1,14 @@
 //! Decides whether a failed build is the fault of the submission or of the machine.
 
+use results::document::StopReason;
 use results::quote::escape_and_truncate_end;
 use workloads::event::{ResourceLimit, is_compiler_error};
 
 use super::build::{CommandError, CommandFailure, find_excuse};
 use super::error::{PrepareError, PrepareErrorKind};
-use crate::program::diagnose::StopReason;
 
 /// Number of lines of compiler output that an error keeps.
 const MAX_OUTPUT_LINES: usize = 20;
-
-/// Returns the line of `stderr` in which Python, Node.js or Ruby reports a missing library. A
-/// missing file of the program itself has a path for a name.
-pub fn find_missing_library<'a>(
-    stderr: impl IntoIterator<Item = &'a String>,
-) -> Option<&'a String> {
-    let prefixes = [
-        "ModuleNotFoundError: No module named '",
-        "Error: Cannot find module '",
-        "Cannot find package '",
-        "cannot load such file -- ",
-    ];
-    stderr.into_iter().find(|line| {
-        prefixes
-            .iter()
-            .filter_map(|prefix| line.split_once(prefix))
-            .any(|(_, name)| !name.starts_with(['.', '/']))
-    })
-}
 
 pub(super) fn machine_error(failure: &StopReason) -> PrepareError {
     PrepareError::new(PrepareErrorKind::MachineFailed, failure.to_string())

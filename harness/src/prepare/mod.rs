@@ -60,7 +60,6 @@ pub use candidates::Candidates;
 pub(crate) use copy::{copy_project, copy_tree};
 pub use error::{PrepareError, PrepareErrorKind};
 pub(crate) use export::Export;
-pub use failure::find_missing_library;
 use language::Language;
 pub(crate) use links::{UntrustedPart, refuse_outward_link};
 pub use options::BuildOptions;

@@ -22,7 +22,7 @@ use super::project_file::ProjectFile;
 use super::recipe::{BuildStep, OUTPUT_DIR, Recipe, SCRATCH_DIR, output_dir};
 use super::stage::Stager;
 use super::upload::{MAX_BYTES, MAX_ENTRIES, Upload, walk};
-use crate::program::diagnose::StopReason;
+use crate::program::diagnose::stop_reason;
 use crate::program::fingerprint::{Fingerprint, ReadBudget, hash_file};
 use crate::program::sandbox_policy::{SUBMISSION_MARKER_EXTENSION, builds_offline, format_flags};
 use crate::program::{Program, RaceBuild, join_entry};
@@ -407,7 +407,7 @@ fn copy_uploads(
 /// Removes the incomplete copy below `dir`, and classifies its `error`.
 fn abandon_copy(dir: &Path, error: &CopyError) -> PrepareError {
     // Check the disk first, because the removal frees space.
-    let full_disk = StopReason::detect_full_disk(dir);
+    let full_disk = stop_reason::detect_full_disk(dir);
     let _ = remove_tree(&dir.join(PROGRAMS_DIR));
 
     let (CopyError::Upload(_, cause) | CopyError::Other(cause)) = error;

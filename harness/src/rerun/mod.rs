@@ -116,7 +116,7 @@ impl Task for Rerun {
 
         let (verdict, milestones) = result?;
         Ok(Trial {
-            is_complete: verdict.is_complete() && verdict.error.is_none(),
+            is_complete: verdict.is_complete() && verdict.circumstances.error.is_none(),
             verdict: verdict.verdict,
             summary: verdict.summary,
             checks: verdict.checks,

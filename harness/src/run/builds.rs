@@ -1,13 +1,13 @@
 //! The builds that belong to a run. An exploring run prefers those with a race detector.
 
 use engine::plan::Plan;
+use results::document::StopReason;
 use workloads::Scenario;
 
 use super::{RunError, nominal_duration_s};
 use crate::prepare::scenario::{NOMINAL_DURATION_S, Preparation};
 use crate::prepare::with_race_detector;
 use crate::program::Program;
-use crate::program::diagnose::StopReason;
 use crate::supervisor::ClockMode;
 use crate::supervisor::cancellation::Cancellation;
 

@@ -143,9 +143,9 @@ pub(crate) async fn profile(
 }
 
 fn check_harness(verdict: VerdictDocument) -> Result<(), CalibrationError> {
-    match verdict.error {
+    match verdict.circumstances.error {
         Some(error) => Err(CalibrationError::Incomplete(error)),
-        None if verdict.machine_failed => Err(CalibrationError::Incomplete(verdict.summary)),
+        None if verdict.has_machine_failed() => Err(CalibrationError::Incomplete(verdict.summary)),
         None => Ok(()),
     }
 }

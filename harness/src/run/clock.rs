@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use checker::formatting::format_truncated_list;
-use checker::report::{CheckCategory, CheckResult};
 use engine::plan::Plan;
 use jiff::Timestamp;
 use results::document::{DeterminismLevel, TimeMode};
@@ -17,9 +16,6 @@ use crate::supervisor::ClockMode;
 /// The warning for a cluster in real time.
 const WEAK_ISOLATION: &str = "isolation is weaker in real time, because the programs can use this \
                               machine's network to bypass faults and reach other runs";
-
-/// The name of the check that reports a limit of the simulation.
-pub(super) const SIMULATION_CHECK_NAME: &str = "simulation";
 
 /// Maximum number of nodes that a diagnostic names.
 const MAX_LISTED_NODES: usize = 3;
@@ -39,10 +35,6 @@ pub(super) struct Reproducibility {
     pub(super) level: DeterminismLevel,
     pub(super) level_reasons: Vec<String>,
     pub(super) warnings: Vec<String>,
-    /// The limits of the simulation that may have hidden a failure.
-    blind_spots: Vec<String>,
-    /// The features of Linux that programs were denied.
-    pub(super) refusals: Vec<String>,
     pub(super) virtual_s: Option<f64>,
 }
 
@@ -118,8 +110,6 @@ impl Reproducibility {
             level: DeterminismLevel::Real,
             level_reasons: vec![reason],
             warnings,
-            blind_spots: Vec::new(),
-            refusals: Vec::new(),
             virtual_s: None,
         }
     }
@@ -136,8 +126,6 @@ impl Reproducibility {
             },
             level_reasons: describe(Impact::Nondeterminism),
             warnings: [Impact::Refusal, Impact::Difference].map(describe).concat(),
-            refusals: describe(Impact::Refusal),
-            blind_spots: describe(Impact::BlindSpot),
             virtual_s: Some(world.now_ns() as f64 / 1e9),
         }
     }
@@ -150,26 +138,10 @@ impl Reproducibility {
         }
         self
     }
-
-    /// Returns a check that keeps the run from passing, if the simulation had a blind spot.
-    pub(super) fn simulation_check(&self) -> Option<CheckResult> {
-        let (blind_spot, others) = self.blind_spots.split_first()?;
-        let more = match others.len() {
-            0 => String::new(),
-            count => format!(" ({count} more like this)"),
-        };
-
-        let summary = format!(
-            "Not tested on {blind_spot}{more}. A bug could go unnoticed. Configure the program \
-             to avoid this, or use another fault."
-        );
-        let check = CheckResult::unknown(SIMULATION_CHECK_NAME, summary);
-        Some(check.with_category(CheckCategory::Setup))
-    }
 }
 
 /// Formats each distinct diagnostic of this impact once, with the nodes that it applies to.
-fn describe_diagnostics(world: &World, plan: &Plan, impact: Impact) -> Vec<String> {
+pub(super) fn describe_diagnostics(world: &World, plan: &Plan, impact: Impact) -> Vec<String> {
     let mut nodes_by_message: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for diagnostic in world.diagnostics().iter() {
         if diagnostic.impact != impact {

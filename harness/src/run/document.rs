@@ -5,7 +5,7 @@ use checker::report::{AnomalyKind, CheckResult};
 use engine::EngineOutcome;
 use engine::plan::Plan;
 use results::document::{
-    DeterminismLevel, Evidence, NodeExit, NodeReport, NodeStacks, Stats, SwitchEvidence,
+    Circumstances, DeterminismLevel, NodeExit, NodeReport, NodeStacks, Stats, SwitchEvidence,
     ThreadSwitch, TimeMode,
 };
 use results::run_dir::{EvidenceQuery, RecordingSummary};
@@ -15,10 +15,9 @@ use workloads::event::ExitStatus;
 
 use super::clock::Reproducibility;
 use super::command::{ExecutionMode, replay_command, test_command};
-use super::{caveats, setup};
+use super::setup;
 use crate::driver;
 use crate::program::Program;
-use crate::program::diagnose::StopReason;
 
 /// The results of a finished run, from which its verdict document is built.
 pub(super) struct FinishedRun {
@@ -29,8 +28,8 @@ pub(super) struct FinishedRun {
     pub(super) warnings: Vec<String>,
     pub(super) stacks: Option<NodeStacks>,
     pub(super) switches: Vec<ThreadSwitch>,
-    /// The reason why the run stopped early, if it did.
-    pub(super) stop_reason: Option<StopReason>,
+    pub(super) circumstances: Circumstances,
+    pub(super) hint: Option<&'static str>,
     pub(super) reproducibility: Reproducibility,
 }
 
@@ -43,22 +42,12 @@ pub(super) fn write_verdict(
     program: &Program,
     mut run: FinishedRun,
 ) -> VerdictDocument {
-    let mut report = run.outcome.report;
-    caveats::apply(
-        &mut report.checks,
-        plan,
-        &run.nodes,
-        &mut run.reproducibility,
-    );
-    if let Some(check) = run.reproducibility.simulation_check() {
-        report.checks.push(check);
-    }
+    let report = run.outcome.report;
+    let base = base_verdict(directory, report.checks, run.recording, run.circumstances);
+    run.warnings.extend(run.reproducibility.warnings);
+    run.warnings.extend(run.hint.map(str::to_owned));
 
-    let limit = run.outcome.exceeded_limit.map(StopReason::Limit);
-    let cause = run.stop_reason.as_ref().or(limit.as_ref());
-    let base = base_verdict(directory, report.checks, run.recording, cause);
-
-    let is_complete = base.is_complete() && base.error.is_none();
+    let is_complete = base.is_complete() && base.circumstances.error.is_none();
     let replayable = run.reproducibility.level == DeterminismLevel::Exact && is_complete;
     let has_network = plan.layout.has_network && run.reproducibility.mode == TimeMode::Real;
     // A failed start ends every run.
@@ -78,7 +67,7 @@ pub(super) fn write_verdict(
         time_mode: run.reproducibility.mode,
         level: run.reproducibility.level,
         level_reasons: run.reproducibility.level_reasons,
-        warnings: [run.warnings, run.reproducibility.warnings].concat(),
+        warnings: run.warnings,
         confinement: crate::program::sandbox_policy::current_sandbox_info(has_network),
         replayable,
         replay: if replayable {
@@ -160,71 +149,35 @@ fn base_verdict(
     directory: &RunDir,
     checks: Vec<CheckResult>,
     recording: RecordingSummary,
-    cause: Option<&StopReason>,
+    circumstances: Circumstances,
 ) -> VerdictDocument {
-    let checks_verdict = Verdict::merge(checks.iter().map(|check| check.verdict()));
-    let evidence = match recording.first_error {
-        Some(error) => Err(error),
-        None => directory.collect_evidence(&EvidenceQuery::from_checks(&checks)),
-    };
-
-    let (error, evidence) = match evidence {
-        Ok(evidence) => (None, evidence),
-        Err(error) => (Some(error.to_string()), Evidence::default()),
-    };
-
-    let verdict = if cause.is_some_and(StopReason::excuses_violations) {
-        // A failure of the host may have caused the violations.
-        Verdict::Unknown
-    } else if cause.is_some() || error.is_some() {
-        // A run that stopped early or was not fully recorded cannot be valid.
-        checks_verdict.max(Verdict::Unknown)
-    } else {
-        checks_verdict
-    };
-
-    VerdictDocument {
+    let mut document = VerdictDocument {
         schema: VerdictDocument::SCHEMA.to_owned(),
-        verdict,
-        summary: summary(&checks, checks_verdict, cause, error.as_deref()),
         journal_hash: recording.journal_hash,
-        evidence,
-        interrupted: cause.is_some_and(StopReason::is_interrupt),
-        limit: cause
-            .filter(|cause| !cause.is_interrupt())
-            .map(StopReason::to_string),
-        machine_failed: error.is_some() || matches!(cause, Some(StopReason::HostFailure(_))),
-        machine_suspected: cause.is_some_and(StopReason::suspects_machine),
-        error,
         run_dir: directory.path().to_string_lossy().into_owned(),
         checks,
+        circumstances,
         ..VerdictDocument::default()
+    };
+
+    let evidence = match recording.first_error {
+        Some(error) => Err(error),
+        None => directory.collect_evidence(&EvidenceQuery::from_checks(&document.checks)),
+    };
+    match evidence {
+        Ok(evidence) => document.evidence = evidence,
+        Err(error) => document.circumstances.error = Some(error.to_string()),
     }
+
+    document.conclude();
+    document
 }
 
 /// Writes the verdict to the run directory. On failure, stores the error in `document` so that the
 /// verdict can still be reported.
 pub(super) fn save_verdict(document: &mut VerdictDocument, directory: &RunDir) {
     if let Err(error) = directory.write_verdict(document) {
-        document.error = Some(error.to_string());
-    }
-}
-
-fn summary(
-    checks: &[CheckResult],
-    verdict: Verdict,
-    cause: Option<&StopReason>,
-    error: Option<&str>,
-) -> String {
-    let check_summary = VerdictDocument::summarize(checks);
-    match (cause, error) {
-        (Some(cause), _) if cause.excuses_violations() => {
-            format!("the program could not be tested: {cause}")
-        }
-        _ if verdict == Verdict::Invalid => check_summary,
-        (Some(cause), _) => format!("the run was stopped early: {cause}"),
-        (None, Some(error)) => format!("the run could not be recorded: {error}"),
-        (None, None) => check_summary,
+        document.circumstances.error = Some(error.to_string());
     }
 }
 

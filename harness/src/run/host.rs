@@ -6,6 +6,7 @@ use std::path::Path;
 
 use engine::EngineOutcome;
 use engine::plan::Plan;
+use results::document::StopReason;
 use sandbox::lookup;
 use vtime::World;
 use workloads::Event;
@@ -16,7 +17,6 @@ use super::clock::{Reproducibility, SelectedClock};
 use crate::driver::real_time::Proxy;
 use crate::driver::{NodeReport, RunSpec, StopHandle, WorkDirs, real_time, virtual_time};
 use crate::prepare::scenario::Machine;
-use crate::program::diagnose::StopReason;
 use crate::supervisor::kill_strays;
 
 /// The machine that the programs of a run see.
@@ -74,28 +74,6 @@ impl Host {
             }
             result
         })
-    }
-
-    /// Returns the fault of the machine that may have made the finished run fail, if there is one.
-    pub(super) fn find_fault(
-        &self,
-        spec: &RunSpec<'_>,
-        nodes: &[NodeReport],
-    ) -> Option<StopReason> {
-        let full_disk = StopReason::detect_full_disk(self.work_dir(0).unwrap_or(spec.nodes_dir));
-        // The tracer knows why a process has ended, and has reported any fault of the host.
-        if full_disk.is_some() || matches!(self, Self::Virtual(..)) {
-            return full_disk;
-        }
-
-        for (id, node) in spec.plan.layout.ids.iter().zip(nodes) {
-            if let Some(status) = node.exit
-                && let Some(fault) = StopReason::from_untraced_exit(id, status, &node.stderr_tail)
-            {
-                return Some(fault);
-            }
-        }
-        None
     }
 
     /// Returns the determinism level of the finished run.

@@ -2,6 +2,7 @@
 //! and writes the verdict.
 //!
 //! - `clock`: selects virtual or real time.
+//! - `circumstances`: the facts about the machine from which a run is concluded.
 //! - `files`, `document`, [`environment`], [`report`]: write the files of a run.
 //! - `command`: the shell commands that reproduce a run.
 //! - `recorded_run`, `plan_file`, `recheck`: open and recheck a stored run.
@@ -19,7 +20,7 @@
 pub(crate) mod auth_tag;
 mod builds;
 mod calibrate;
-mod caveats;
+mod circumstances;
 mod clock;
 mod command;
 pub(crate) mod describe;
@@ -44,7 +45,6 @@ use std::path::PathBuf;
 use std::pin::Pin;
 use std::time::Instant;
 
-use checker::Verdict;
 use engine::plan::{Plan, PlanError};
 use engine::{Milestones, Setup};
 use results::VerdictDocument;
@@ -63,6 +63,7 @@ use crate::supervisor::{ClockMode, NodeLimits};
 use builds::Builds;
 pub(crate) use calibrate::profile;
 pub use calibrate::{CalibrationError, calibrate};
+use circumstances::EndedRun;
 use clock::select_clock;
 pub use command::{ExecutionMode, grade_command, replay_command, test_command};
 pub use describe::DescribedLine;
@@ -283,18 +284,21 @@ async fn execute(
     };
 
     let (nodes, outcome) = host.drive(&spec, &mut sink, stop, probes).await?;
-    let verdicts = outcome.report.checks.iter().map(|check| check.verdict());
-    if cause.is_none() && Verdict::merge(verdicts) == Verdict::Invalid {
-        cause = host.find_fault(&spec, &nodes);
-    }
+    let ended = EndedRun {
+        host: &host,
+        spec: &spec,
+        nodes: &nodes,
+        outcome: &outcome,
+    };
 
     let milestones = outcome.milestones.clone();
     let result = document::FinishedRun {
+        circumstances: ended.circumstances(cause),
+        hint: ended.hint(),
         nodes,
         outcome,
         recording: recorder.finish(),
         wall_s: start_time.elapsed().as_secs_f64(),
-        stop_reason: cause,
         warnings: builds.warnings,
         stacks: probes.stacks.take(),
         switches: probes.switches.clone(),

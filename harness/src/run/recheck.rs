@@ -1,8 +1,7 @@
 //! Rechecks a recorded run without running the program again.
 
-use checker::Verdict;
 use results::VerdictDocument;
-use results::run_dir::{EventReader, EvidenceQuery, RunDirError};
+use results::run_dir::{EventReader, EvidenceQuery};
 use workloads::checks::RunChecks;
 use workloads::resolve_scenario;
 
@@ -30,50 +29,19 @@ pub fn recheck(
         checks.on_event(&event?);
     }
 
-    let ended_early = plan.options.stop_on_violation && checks.is_violated();
-    if !verdict.is_complete() || ended_early {
+    if verdict.circumstances.cut_short {
         checks.on_interrupt();
     }
 
-    let mut check_results = checks.finish().checks;
-    for check in &verdict.checks {
-        if is_independent_of_events(check) {
-            check_results.push(check.clone());
-        }
-    }
-    updated_verdict(recorded, verdict, check_results).map_err(RunError::Directory)
-}
-
-fn updated_verdict(
-    recorded: &RecordedRun,
-    verdict: &VerdictDocument,
-    checks: Vec<checker::report::CheckResult>,
-) -> Result<VerdictDocument, RunDirError> {
-    if checks == verdict.checks {
+    let mut rechecked = verdict.clone();
+    rechecked.checks.retain(is_independent_of_events);
+    rechecked.checks.splice(0..0, checks.finish().checks);
+    rechecked.conclude();
+    if rechecked.checks == verdict.checks && rechecked.verdict == verdict.verdict {
         return Ok(verdict.clone());
     }
 
-    // The machine may have caused any violation.
-    if verdict.machine_failed && verdict.verdict == Verdict::Unknown {
-        return Ok(VerdictDocument {
-            checks,
-            ..verdict.clone()
-        });
-    }
-
-    let merged = Verdict::merge(checks.iter().map(|check| check.verdict()));
-    let is_complete = verdict.is_complete() && verdict.error.is_none();
-    Ok(VerdictDocument {
-        verdict: if is_complete {
-            merged
-        } else {
-            merged.max(Verdict::Unknown)
-        },
-        summary: VerdictDocument::summarize(&checks),
-        evidence: recorded
-            .directory
-            .collect_evidence(&EvidenceQuery::from_checks(&checks))?,
-        checks,
-        ..verdict.clone()
-    })
+    rechecked.evidence =
+        directory.collect_evidence(&EvidenceQuery::from_checks(&rechecked.checks))?;
+    Ok(rechecked)
 }

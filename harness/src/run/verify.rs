@@ -5,11 +5,10 @@ use std::path::{Path, PathBuf};
 use checker::Verdict;
 use checker::report::{CheckResult, Evidence};
 use engine::plan::Plan;
-use results::document::{DeterminismLevel, TimeMode};
+use results::document::{DeterminismLevel, SIMULATION_CHECK_NAME, StopReason, TimeMode};
 use results::run_dir::remove_tree;
 use results::{RunDir, VerdictDocument};
 
-use super::clock::SIMULATION_CHECK_NAME;
 use super::diff::journal::{Comparison, compare_runs};
 use super::diff::summary::format_summary;
 use super::{ExecutionMode, RunError, RunLocation, log_paths, run_plan, test_command};
@@ -65,14 +64,9 @@ pub(super) async fn verify_determinism(
         stop,
     )
     .await?;
-    if !second_verdict.is_complete() || second_verdict.error.is_some() {
+    if !second_verdict.is_complete() || second_verdict.circumstances.error.is_some() {
         remove_second_run(&second);
-        let verdict = VerdictDocument {
-            interrupted: second_verdict.interrupted,
-            machine_failed: verdict.machine_failed || second_verdict.machine_failed,
-            machine_suspected: second_verdict.machine_suspected,
-            ..verdict
-        };
+        let verdict = adopt_stop_reason(verdict, &second_verdict);
         let reason = format!("the second run is incomplete ({})", second_verdict.summary);
         return save_unverified(&first, verdict, &reason);
     }
@@ -105,6 +99,18 @@ pub(super) async fn verify_determinism(
 
     first.write_verdict(&verdict)?;
     Ok(verdict)
+}
+
+/// Gives the first run the reason why the `second` is incomplete, so that its caller stops or tries
+/// again. A later failure of the machine does not explain the violations of the first run.
+fn adopt_stop_reason(mut first: VerdictDocument, second: &VerdictDocument) -> VerdictDocument {
+    if second.is_interrupted() || first.verdict != Verdict::Invalid {
+        let cause = second.circumstances.clone();
+        first.circumstances.stop_reason = cause
+            .stop_reason
+            .or(cause.error.map(StopReason::HostFailure));
+    }
+    first
 }
 
 /// Adds an unknown `replay` check to the verdict of `run`, and writes it.
@@ -154,11 +160,7 @@ fn replay_check(comparison: &Comparison, second: &Path) -> CheckResult {
 /// Appends `check` to the document, and updates its overall verdict and summary.
 pub(crate) fn with_check(mut verdict: VerdictDocument, check: CheckResult) -> VerdictDocument {
     verdict.checks.push(check);
-    let merged = Verdict::merge(verdict.checks.iter().map(CheckResult::verdict));
-    verdict.verdict = verdict.verdict.max(merged);
-    if verdict.error.is_none() {
-        verdict.summary = VerdictDocument::summarize(&verdict.checks);
-    }
+    verdict.conclude();
     verdict
 }
 

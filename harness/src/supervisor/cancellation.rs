@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use engine::ComputeLimits;
+use results::document::StopReason;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 use workloads::RunOptions;
 
 use crate::os::deadline;
-use crate::program::diagnose::StopReason;
 
 /// Wall-clock and CPU time limits for runs, from the command line.
 #[derive(Debug, Clone, Copy, Default)]
@@ -147,7 +147,7 @@ impl Cancellation {
 
         tokio::select! {
             biased;
-            reason = request => StopReason::Interrupt(reason),
+            reason = request => StopReason::Interrupt(reason.to_string()),
             limit = timeout => {
                 self.deadline = None;
                 let limit_s = limit.as_secs();
@@ -178,7 +178,7 @@ mod tests {
             .expect("an open channel");
         assert_eq!(
             cancellation.cancelled().await,
-            StopReason::Interrupt(Arc::from("Ctrl-C"))
+            StopReason::Interrupt("Ctrl-C".to_owned())
         );
 
         drop(sender);

@@ -7,10 +7,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use nix::unistd::Pid;
+use results::document::StopReason;
 use vtime::{Command, Failure, World};
 use workloads::event::{ExitStatus, ResourceLimit, StartError};
 
-use crate::program::diagnose::{StopReason, assertions};
+use crate::program::diagnose::assertions;
 use crate::program::sandbox_policy::{
     BUILD_DISK_FACTOR, STABLE_CWD_PATH, SandboxFactory, disk_limit_bytes, exceeded_disk_limit,
     memory_limit_bytes, program_environment,

@@ -55,7 +55,10 @@ fn assert_no_processes_left(marker: &str) {
 
 /// Asserts that an interrupted run wrote an unknown verdict and left a readable run directory.
 fn assert_interrupted_run_saved(outcome: &RunOutput) {
-    assert_eq!(outcome.document["interrupted"], true, "{outcome}");
+    assert_eq!(
+        outcome.document["stop_reason"]["kind"], "interrupt",
+        "{outcome}"
+    );
     assert_eq!(outcome.document["verdict"], "unknown", "{outcome}");
 
     let text = fs::read_to_string(outcome.dir.join("verdict.json")).expect("verdict.json");
@@ -175,7 +178,10 @@ def on(m):
 
     assert_eq!(outcome.exit_code, Some(130), "{outcome}");
     assert_eq!(outcome.document["verdict"], "unknown", "{outcome}");
-    assert_eq!(outcome.document["interrupted"], true, "{outcome}");
+    assert_eq!(
+        outcome.document["stop_reason"]["kind"], "interrupt",
+        "{outcome}"
+    );
     assert_no_processes_left(&marker);
 }
 
@@ -190,7 +196,10 @@ fn violation_before_interrupt_is_still_reported() {
 
     assert_eq!(outcome.exit_code, Some(143), "{outcome}");
     assert_eq!(outcome.document["verdict"], "invalid", "{outcome}");
-    assert_eq!(outcome.document["interrupted"], true, "{outcome}");
+    assert_eq!(
+        outcome.document["stop_reason"]["kind"], "interrupt",
+        "{outcome}"
+    );
 }
 
 #[test]

@@ -249,7 +249,7 @@ while True:
         let flags = format!("--node-count 1 --time {clock} --disk-limit 1");
         let run = env.run_json(&format!("test -w echo {flags} --seed 1 --bin hoard.py"));
 
-        let limit = run["limit"].as_str().unwrap_or_default();
+        let limit = run["stop_reason"]["message"].as_str().unwrap_or_default();
         assert!(limit.contains("--disk-limit"), "{}", run["summary"]);
     }
 }

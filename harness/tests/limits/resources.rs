@@ -26,7 +26,7 @@ fn low_fd_limit_does_not_fail_program() {
             format!("test -w echo --node-count 12 --time-limit 1 --seed 1 --time {time} {node}");
         let run = run_with_setup(&env, "ulimit -n 48", &args);
         assert_eq!(run["verdict"], "unknown", "{time}: {}", run["summary"]);
-        assert!(run["limit"].is_string(), "{run}");
+        assert!(run["stop_reason"]["message"].is_string(), "{run}");
     }
 }
 
@@ -64,7 +64,7 @@ fn services_have_a_memory_budget() {
     let run = run_with_setup(&env, "ulimit -v 2000000", &args);
 
     assert_eq!(run["verdict"], "unknown", "{}", run["summary"]);
-    assert!(run["limit"].is_string(), "{run}");
+    assert!(run["stop_reason"]["message"].is_string(), "{run}");
 }
 
 #[test]

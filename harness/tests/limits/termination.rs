@@ -44,9 +44,14 @@ fn wall_limit_gives_unknown_verdict() {
 
     assert_eq!(outcome.exit_code, Some(3), "{outcome}");
     assert_eq!(outcome.document["verdict"], "unknown", "{outcome}");
-    let limit = outcome.document["limit"].as_str().unwrap_or_default();
+    let limit = outcome.document["stop_reason"]["message"]
+        .as_str()
+        .unwrap_or_default();
     assert!(limit.contains("--wall-limit"), "{outcome}");
-    assert!(outcome.document["interrupted"].is_null(), "{outcome}");
+    assert_ne!(
+        outcome.document["stop_reason"]["kind"], "interrupt",
+        "{outcome}"
+    );
 }
 
 /// A correct but wasteful node that responds to every acknowledgment by resending all its values.

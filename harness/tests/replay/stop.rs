@@ -37,7 +37,7 @@ fn assert_stopped_early(verdict: &Value, limit: &str) {
 
     assert!(duration_s < 30.0, "{summary}");
     assert_eq!(verdict["verdict"], "invalid");
-    assert!(verdict["interrupted"].is_null(), "{summary}");
+    assert_ne!(verdict["stop_reason"]["kind"], "interrupt", "{summary}");
 }
 
 #[test]

@@ -212,7 +212,7 @@ fn cleans_up_after_signal() {
         kill(Pid::from_raw(pid), signal).expect("a signal");
 
         let verdict = cluster.wait_and_assert_clean(run);
-        assert_eq!(verdict["interrupted"], true, "{verdict:#}");
+        assert_eq!(verdict["stop_reason"]["kind"], "interrupt", "{verdict:#}");
         assert_eq!(verdict["verdict"], "unknown", "{verdict:#}");
     }
 }

@@ -17,8 +17,9 @@ mod self_reports;
 mod servers;
 mod workload;
 
-use fixture::{ClusterFixture, check_summaries, read_journal};
 use support::{host, require};
+
+use fixture::{ClusterFixture, check_summaries, read_journal};
 
 #[test]
 fn quorum_read_sees_writes_to_other_replicas() {
@@ -223,7 +224,7 @@ fn interrupted_cluster_leaves_no_processes() {
     fixture::interrupt(&run);
     let verdict = cluster.wait(run);
 
-    assert_eq!(verdict["interrupted"], true);
+    assert_eq!(verdict["stop_reason"]["kind"], "interrupt");
     let leftovers = cluster.processes();
     assert!(leftovers.is_empty(), "processes are left: {leftovers:?}");
 }

@@ -84,7 +84,7 @@ for host in ['127.0.0.1', '0.0.0.0', '10.0.0.1', '10.0.0.2', '::1', '192.0.2.1']
     let verdict = single_process(&attacker, "", "exit = 0").run();
     super::fixture::interrupt(&running);
 
-    assert_eq!(victim.wait(running)["interrupted"], true);
+    assert_eq!(victim.wait(running)["stop_reason"]["kind"], "interrupt");
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
     assert!(!victim.has_written("client/reached"));
     assert!(host.accept().is_err(), "the host was reached");

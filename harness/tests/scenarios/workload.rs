@@ -248,7 +248,7 @@ fn interrupted_workload_checks_partial_history() {
     interrupt(&process);
     let verdict = Output::wait_for(process).json();
 
-    assert_eq!(verdict["interrupted"], true);
+    assert_eq!(verdict["stop_reason"]["kind"], "interrupt");
     assert_eq!(verdict["verdict"], "unknown");
     assert_eq!(
         find_check(&verdict, "consistency")["verdict"],

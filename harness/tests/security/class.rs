@@ -151,7 +151,7 @@ while True:
 
         let class = course.grade_class("");
 
-        let limit = &class.grade("amy")["items"][0]["runs"][0]["limit"];
+        let limit = &class.grade("amy")["items"][0]["runs"][0]["stop_reason"]["message"];
         assert_eq!(
             *limit,
             workloads::event::ResourceLimit::UnreadableDirectory.describe_for("n0")

@@ -104,7 +104,7 @@ fn draining_a_never_empty_queue_terminates() {
 
     assert_eq!(failed_checks(&report), ["queue"]);
     assert_ne!(
-        report["interrupted"], true,
+        report["stop_reason"]["kind"], "interrupt",
         "the run must finish without interruption"
     );
 }

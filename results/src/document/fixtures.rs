@@ -48,11 +48,7 @@ pub(crate) fn invalid_verdict() -> VerdictDocument {
         stats: stats(),
         nodes: nodes(),
         evidence: evidence(),
-        interrupted: false,
-        limit: None,
-        machine_failed: false,
-        machine_suspected: false,
-        error: None,
+        circumstances: Default::default(),
         run_dir: "runs/g-counter/20261121T031745-0x2a".to_owned(),
     }
 }

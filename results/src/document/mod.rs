@@ -4,7 +4,9 @@
 
 mod blame;
 pub mod check;
+mod circumstances;
 mod class;
+mod conclusion;
 mod environment;
 mod evidence;
 mod grade;
@@ -19,7 +21,9 @@ pub use checker::report::{LatencyMs, MessageCounts, OpCounts};
 
 pub use blame::{BlameDocument, BlameFinding, BlamePoint, BlameRise};
 pub use check::{CheckDocument, WitnessOp};
+pub use circumstances::{Circumstances, StopReason};
 pub use class::{ClassDocument, FailureGroup, Submission};
+pub use conclusion::{Conclusion, SIMULATION_CHECK_NAME, conclude};
 pub use environment::{BuildInfo, CpuInfo, EnvironmentDocument, FileRole, ProgramFile};
 pub use evidence::{
     Evidence, EvidenceCompletion, EvidenceEvent, EvidenceMessage, EvidenceOp, NodeStacks, Setup,

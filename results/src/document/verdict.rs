@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use strum::IntoStaticStr;
 
-use super::{Evidence, Stats};
+use super::{Circumstances, Evidence, Stats, StopReason, conclude};
 
 /// The result of one run, as stored in `verdict.json` and printed by `--format json`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -59,27 +59,23 @@ pub struct VerdictDocument {
     /// The operations and messages that anomalies refer to.
     #[serde(default, skip_serializing_if = "Evidence::is_empty")]
     pub evidence: Evidence,
-    /// Whether the run was interrupted by Ctrl-C or SIGTERM.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub interrupted: bool,
-    /// The limit that stopped the run early, if any.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub limit: Option<String>,
-    /// Whether the machine kept the run from finishing, for example because its disk was full.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub machine_failed: bool,
-    /// Whether the run ended in a way that either the machine or the program can cause, such as at
-    /// the wall-clock limit.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub machine_suspected: bool,
-    /// An error in the harness itself, if one occurred.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub error: Option<String>,
+    /// The facts that decide the verdict together with the checks.
+    #[serde(flatten)]
+    pub circumstances: Circumstances,
     /// The path of the run directory.
     pub run_dir: String,
 }
 
 impl VerdictDocument {
+    /// Sets the verdict and the summary with [`conclude`], after a change to the checks or to the
+    /// circumstances.
+    pub fn conclude(&mut self) {
+        let conclusion = conclude(std::mem::take(&mut self.checks), &self.circumstances);
+        self.verdict = conclusion.verdict;
+        self.summary = conclusion.summary;
+        self.checks = conclusion.checks;
+    }
+
     /// Returns a label for the cause of the failure: the type of the first anomaly in the check
     /// that `primary_failure` selects, or that check's name if it has no anomalies. Returns an
     /// empty string if the run passed, and `undecided` if no check explains the verdict.
@@ -148,16 +144,41 @@ impl VerdictDocument {
     /// The value of the `schema` field.
     pub const SCHEMA: &'static str = "splitbrain/verdict/1";
 
-    /// Returns whether the run was neither interrupted nor stopped by a time limit.
+    /// Returns whether the run was spoiled by no signal, limit or failure of the machine.
     #[must_use]
     pub fn is_complete(&self) -> bool {
-        !self.interrupted && self.limit.is_none()
+        self.circumstances.stop_reason.is_none()
+    }
+
+    /// Returns whether the run was interrupted by Ctrl-C or SIGTERM.
+    #[must_use]
+    pub fn is_interrupted(&self) -> bool {
+        matches!(
+            self.circumstances.stop_reason,
+            Some(StopReason::Interrupt(_))
+        )
+    }
+
+    /// Returns whether the machine is known to have failed, for example because its disk was full.
+    #[must_use]
+    pub fn has_machine_failed(&self) -> bool {
+        let Circumstances {
+            stop_reason, error, ..
+        } = &self.circumstances;
+        error.is_some() || matches!(stop_reason, Some(StopReason::HostFailure(_)))
+    }
+
+    /// Returns whether the run ended in a way that either the machine or the program can cause.
+    #[must_use]
+    pub fn suspects_machine(&self) -> bool {
+        let reason = self.circumstances.stop_reason.as_ref();
+        reason.is_some_and(StopReason::suspects_machine)
     }
 
     /// Returns whether the state of the machine may have kept this run from being decided.
     #[must_use]
     pub fn is_worth_retrying(&self) -> bool {
-        self.verdict == Verdict::Unknown && (self.machine_failed || self.machine_suspected)
+        self.verdict == Verdict::Unknown && (self.has_machine_failed() || self.suspects_machine())
     }
 
     /// Returns whether the run would have passed if it had given every check something to examine.
@@ -166,7 +187,7 @@ impl VerdictDocument {
         let is_only_untested = self.failed_checks().iter().all(|check| check.is_untested);
         self.verdict == Verdict::Unknown
             && self.is_complete()
-            && self.error.is_none()
+            && self.circumstances.error.is_none()
             && is_only_untested
     }
 

@@ -21,13 +21,6 @@ pub(crate) mod side_channel;
 mod stale_responses;
 mod stats;
 
-pub use coverage::has_aimed_fault;
-pub(crate) use guarantee::MAX_STEPS;
-pub use panic_guard::{CaughtPanic, catch_panic};
-pub use scenario::test_statuses;
-pub use self_reports::{satisfied_assertions, worst_self_report};
-pub use stats::Stats;
-
 use checker::Verdict;
 use checker::report::{CheckCategory, CheckResult};
 
@@ -40,13 +33,19 @@ use crate::timeline::FaultTimeline;
 use crate::workload::CheckKind;
 use crate::workload::scenario::{Layout, Scenario, Transport};
 use coverage::Coverage;
+pub use coverage::has_aimed_fault;
 use deadline::RecoveryDeadline;
 use guarantee::GuaranteeMonitor;
+pub(crate) use guarantee::MAX_STEPS;
+pub use panic_guard::{CaughtPanic, catch_panic};
 use panic_guard::{PanicGuard, panic_result};
 use root_cause::CauseAnalyzer;
 use scenario::ScenarioResults;
+pub use scenario::test_statuses;
+pub use self_reports::{satisfied_assertions, worst_self_report};
 use side_channel::{SIDE_CHANNEL, SideChannelMonitor, SideChannelResult};
 use stale_responses::StaleResponses;
+pub use stats::Stats;
 use stats::StatsCollector;
 
 /// The name of the check for wrongly rejected compare-and-set operations.
@@ -71,6 +70,7 @@ pub struct RunChecks<'a> {
     options: RunOptions,
     /// The name of the corresponding Maelstrom workload, if there is one.
     maelstrom: Option<&'static str>,
+    was_cut_short: bool,
 }
 
 /// The check results and statistics of a finished run.
@@ -83,6 +83,8 @@ pub struct RunReport {
     pub checks: Vec<CheckResult>,
     /// Counts and latencies.
     pub stats: Stats,
+    /// Whether [`RunChecks::on_interrupt`] was called.
+    pub was_cut_short: bool,
 }
 
 impl<'a> RunChecks<'a> {
@@ -162,6 +164,7 @@ impl<'a> RunChecks<'a> {
             causes,
             stale_responses: StaleResponses::default(),
             deadline: RecoveryDeadline::new(options),
+            was_cut_short: false,
             stats: StatsCollector::default(),
             options: options.clone(),
             maelstrom,
@@ -240,6 +243,7 @@ impl<'a> RunChecks<'a> {
 
     /// Notifies the checks that the run was stopped early. Call this before [`Self::finish`].
     pub fn on_interrupt(&mut self) {
+        self.was_cut_short = true;
         self.rules.on_interrupt();
         for check in self.checks.iter_mut().chain(&mut self.availability) {
             check.on_interrupt();
@@ -316,7 +320,11 @@ impl<'a> RunChecks<'a> {
         }
 
         self.scenario.explain(&mut checks);
-        RunReport { checks, stats }
+        RunReport {
+            checks,
+            stats,
+            was_cut_short: self.was_cut_short,
+        }
     }
 }
 

@@ -121,7 +121,7 @@ pub(crate) fn run(args: &DebugArgs, output: &Output) -> Result<Exit, FatalError>
     }
 
     let has_used_gdb = matches!(session.started, Some(Ok(Tool::Gdb)));
-    if !verdict.interrupted && (!session.is_over || has_used_gdb) {
+    if !verdict.is_interrupted() && (!session.is_over || has_used_gdb) {
         let summary = output.wrap(&format!("{}: {}", verdict.verdict.label(), verdict.summary));
         output.print(&format!("\nThe replay ended.\n{summary}"))?;
     }

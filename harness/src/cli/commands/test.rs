@@ -158,7 +158,11 @@ fn run_seeds(
         print_result(&verdict, is_decisive, args, output)?;
         exit = match executor.signal_exit() {
             Some(signal_exit) => signal_exit,
-            None if verdict.error.is_some() && verdict.verdict != Verdict::Invalid => Exit::Io,
+            None if verdict.circumstances.error.is_some()
+                && verdict.verdict != Verdict::Invalid =>
+            {
+                Exit::Io
+            }
             None => Exit::from_verdict(verdict.verdict),
         };
         verdicts.push(verdict);

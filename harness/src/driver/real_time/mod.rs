@@ -9,13 +9,14 @@ use std::time::{Duration, Instant};
 
 use engine::{EngineOutcome, Input, TimeNs};
 use hardware::ClockSkew;
+use results::document::StopReason;
 use tokio::sync::mpsc;
 use vtime::SocketCommand;
 use workloads::Event;
 
 use super::executor::{Driver, NodeBackend};
 use super::{NodeReport, RunSpec, StopHandle};
-use crate::program::diagnose::StopReason;
+use crate::program::diagnose::stop_reason;
 use crate::supervisor::cancellation::EXIT_GRACE_PERIOD;
 use crate::supervisor::{
     NodeEvent, NodeEventKind, ProcessExit, ProcessState, SendError, StderrLog, Supervisor,
@@ -190,10 +191,10 @@ impl ProcessBackend<'_> {
             NodeEventKind::Exited(exit) => {
                 let id = &self.ids[event.node];
                 let stderr = self.supervisor.stderr_tail(event.node);
-                StopReason::from_exit_status(id, exit.status)
-                    .or_else(|| StopReason::from_stderr(id, &stderr))
+                stop_reason::from_exit_status(id, exit.status)
+                    .or_else(|| stop_reason::from_sanitizer(id, exit.status, &stderr))
             }
-            NodeEventKind::StartFailed(error) => StopReason::from_start_error(error),
+            NodeEventKind::StartFailed(error) => stop_reason::from_start_error(error),
             _ => None,
         }
     }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use engine::TimeNs;
 use hardware::{ClockSkew, DiskFault, LostChange};
+use results::document::StopReason;
 use vtime::{EventKind, Host, SocketCommand, World};
 use workloads::Event;
 use workloads::event::{ExitStatus, StartError};
@@ -19,7 +20,7 @@ use super::work_dirs::WorkDirs;
 use crate::driver::executor::NodeBackend;
 use crate::driver::{NodeReport, RunSpec};
 use crate::program::Program;
-use crate::program::diagnose::StopReason;
+use crate::program::diagnose::stop_reason;
 use crate::program::sandbox_policy::{SandboxFactory, path_aliases};
 use crate::supervisor::cancellation::EXIT_GRACE_PERIOD;
 use crate::supervisor::traced_process::{exceeded_limit, spawn};
@@ -200,7 +201,7 @@ impl<'a> VirtualBackend<'a> {
             self.work_dir(node),
             self.limits.max_cpu_time,
         )?;
-        StopReason::from_exit_status(&self.layout.ids[node], ExitStatus::LimitExceeded(limit))
+        stop_reason::from_exit_status(&self.layout.ids[node], ExitStatus::LimitExceeded(limit))
     }
 
     /// Returns whether the node was killed during the current batch of events.

@@ -19,13 +19,13 @@ use checker::Verdict;
 use engine::{
     Computation, ComputeLimits, EngineOutcome, Input, MAX_LINES_PER_VIRTUAL_SECOND, TimeNs,
 };
-use results::document::{NodeStacks, ThreadSwitch};
+use results::document::{NodeStacks, StopReason, ThreadSwitch};
 use vtime::{Event as WorldEvent, EventKind, Failure, Progress, TimeSlice, World};
 use workloads::Event;
 
 use super::executor::Driver;
 use super::{NodeReport, RunSpec, StopHandle, WorkDirs};
-use crate::program::diagnose::StopReason;
+use crate::program::diagnose::stop_reason;
 use crate::supervisor::{OutputSegment, traced_process};
 use backend::VirtualBackend;
 pub(crate) use stacks::find_hang;
@@ -259,7 +259,7 @@ impl Driver<'_, VirtualBackend<'_>> {
             match result {
                 Ok(()) => self.step(Input::Started(node)),
                 Err(error) => {
-                    if let Some(reason) = StopReason::from_start_error(&error) {
+                    if let Some(reason) = stop_reason::from_start_error(&error) {
                         return Err(reason);
                     }
                     self.step(Input::StartFailed(node, error));
@@ -333,7 +333,7 @@ impl Driver<'_, VirtualBackend<'_>> {
                 let status = traced_process::exit_status(exit);
                 let stderr_tail = self.backend.record_exit(node, status);
                 let id = &self.backend.layout.ids[node];
-                if let Some(reason) = StopReason::from_stderr(id, &stderr_tail) {
+                if let Some(reason) = stop_reason::from_sanitizer(id, status, &stderr_tail) {
                     return Err(reason);
                 }
                 self.on_exit(node, status, stderr_tail);

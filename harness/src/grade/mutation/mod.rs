@@ -128,7 +128,8 @@ impl Mutant {
     /// Returns the verdict for a result that is worse than that of the correct program.
     fn deviation_verdict(&self, result: &ItemResult) -> Verdict {
         // An `unknown` verdict from complete runs costs points, so it counts as caught.
-        let is_complete = |run: &VerdictDocument| run.is_complete() && run.error.is_none();
+        let is_complete =
+            |run: &VerdictDocument| run.is_complete() && run.circumstances.error.is_none();
         let is_caught =
             !self.is_correct && !result.runs.is_empty() && result.runs.iter().all(is_complete);
         if is_caught {

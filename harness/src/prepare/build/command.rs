@@ -4,11 +4,12 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use results::document::StopReason;
 use workloads::event::{BuildFailure, ExitStatus, StartError};
 
 use super::error::{CommandError, CommandFailure};
 use crate::program::Program;
-use crate::program::diagnose::StopReason;
+use crate::program::diagnose::stop_reason;
 use crate::program::sandbox_policy::passthrough_names;
 use crate::supervisor::{NodeLimits, StderrLog};
 
@@ -89,7 +90,7 @@ impl BuildCommand<'_> {
                 let message = format!("`{name}` is not installed on this machine");
                 Host(StopReason::HostFailure(message))
             }
-            CommandEnd::NotStarted(error) => match StopReason::from_start_error(&error) {
+            CommandEnd::NotStarted(error) => match stop_reason::from_start_error(&error) {
                 Some(reason) => Host(reason),
                 None => Failed(BuildFailure::NotStarted(error)),
             },
@@ -98,7 +99,7 @@ impl BuildCommand<'_> {
         };
 
         if matches!(failure, Failed(_) | Limit(_) | Stalled(_))
-            && let Some(full_disk) = StopReason::detect_full_disk(self.logs_dir)
+            && let Some(full_disk) = stop_reason::detect_full_disk(self.logs_dir)
         {
             failure = Host(full_disk);
         }

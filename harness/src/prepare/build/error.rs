@@ -3,9 +3,8 @@
 use std::io;
 use std::time::Duration;
 
+use results::document::StopReason;
 use workloads::event::{BuildFailure, ResourceLimit};
-
-use crate::program::diagnose::StopReason;
 
 /// The error for a command that failed to start or did not exit with code 0.
 pub(crate) struct CommandError {

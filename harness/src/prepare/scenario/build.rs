@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use results::document::StopReason;
 use results::quote::escape_and_truncate_end;
 use results::run_dir::{PROGRAMS_DIR, remove_tree};
 use workloads::event::{OutputTail, Symptom};
@@ -22,7 +23,6 @@ use crate::prepare::build::{
 };
 use crate::prepare::copy_project;
 use crate::program::Program;
-use crate::program::diagnose::StopReason;
 use crate::program::sandbox_policy::builds_offline;
 use crate::supervisor::ClockMode;
 use crate::supervisor::cancellation::Cancellation;

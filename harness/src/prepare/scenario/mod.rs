@@ -29,6 +29,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use engine::Setup;
+use results::document::StopReason;
 use results::run_dir::PROGRAMS_DIR;
 use sandbox::lookup;
 use workloads::Scenario;
@@ -36,7 +37,6 @@ use workloads::event::{Problem, Symptom};
 use workloads::scenario::Layout;
 
 use crate::prepare::copy_tree;
-use crate::program::diagnose::StopReason;
 use crate::program::{Grant, Program};
 use crate::supervisor::ClockMode;
 use crate::supervisor::cancellation::Cancellation;

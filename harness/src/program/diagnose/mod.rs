@@ -3,22 +3,24 @@
 //! - `stack_trace`, `stack_dump`: the error of a crash, and the stacks of all threads.
 //! - `assertions`, `sanitizers`, `test_output`, `test_results`: what a program reports itself.
 //! - `location`: the source locations in all of these.
+//! - `messages`: the errors with which tools report that the machine lacks something.
 //! - `stop_reason`: tells the limits of a program from the failures of the machine.
 
 pub(crate) mod assertions;
 mod location;
+mod messages;
 mod sanitizers;
 mod stack_dump;
 mod stack_trace;
-mod stop_reason;
+pub(crate) mod stop_reason;
 mod test_output;
 mod test_results;
 
 pub(crate) use location::parse_source_lines;
+pub(crate) use messages::Lack;
 pub(crate) use sanitizers::SanitizerParser;
 pub(crate) use stack_dump::parse_stack_dump;
 pub use stack_trace::{CrashInfo, summarize_exit};
-pub use stop_reason::StopReason;
 pub(crate) use stop_reason::is_kill;
 pub(crate) use test_output::find_empty_test_run;
 pub(crate) use test_results::{parse_test_record, parse_tests};

@@ -263,7 +263,7 @@ fn replay_context(
     context.warnings = collect_warnings(recorded.verdict.as_ref(), verdict);
     // An interrupted run was checked on a partial history, so its verdict is not comparable.
     if let Some(original) = &recorded.verdict
-        && !original.interrupted
+        && !original.is_interrupted()
     {
         context.verdicts = Some((summarize_verdict(original), summarize_verdict(verdict)));
     }

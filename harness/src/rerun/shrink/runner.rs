@@ -208,7 +208,10 @@ impl CandidateRunner<'_> {
             }
         };
         let verdict = self.run(plan, label, &mut on_event, &mut probes)?;
-        if verdict.interrupted || self.is_out_of_time() || !self.target.matches(&verdict.checks) {
+        if verdict.is_interrupted()
+            || self.is_out_of_time()
+            || !self.target.matches(&verdict.checks)
+        {
             return Ok(TrialOutcome::NotReproduced);
         }
 

@@ -14,6 +14,7 @@ use checker::Verdict;
 use checker::report::AnomalyKind;
 use engine::plan::Plan;
 use engine::{ScriptEnd, Setup};
+use results::document::{StopReason, conclude};
 use results::run_dir::remove_tree;
 use workloads::checks::worst_self_report;
 use workloads::event::{ExitStatus, Language, StartError};
@@ -22,12 +23,12 @@ use workloads::suite::transcript::{Case, TranscriptResult};
 use workloads::{RunOptions, resolve_scenario};
 
 use super::RunError;
+use super::circumstances::EndedRun;
 use super::clock::select_clock;
 use super::host::Host;
 use crate::driver::virtual_time::Probes;
 use crate::driver::{NodeReport, RunSpec, StopHandle};
 use crate::program::Program;
-use crate::program::diagnose::StopReason;
 use crate::supervisor::cancellation::Cancellation;
 use crate::supervisor::{ClockMode, NodeLimits};
 
@@ -42,6 +43,8 @@ pub struct TranscriptRun {
     pub result: TranscriptResult,
     /// The way in which the program terminated.
     pub termination: Termination,
+    /// The signal, limit or failure of the machine that spoiled the case, if any.
+    pub stop_reason: Option<StopReason>,
     /// The endless loop, failed assertion or sanitizer report that has failed the case.
     pub anomaly: Option<AnomalyKind>,
     /// The last lines of the program's stderr.
@@ -71,7 +74,7 @@ pub enum Termination {
 }
 
 /// Runs a transcript case. The program's working directory is `DIR/program`, and its stderr log is
-/// next to that. If the case is cut short, the verdict is at most unknown.
+/// next to that. If the case is cut short, only a wrong response can fail it.
 ///
 /// # Errors
 ///
@@ -86,29 +89,14 @@ pub async fn run_transcript(
 ) -> Result<TranscriptRun, RunError> {
     let start_time = Instant::now();
     let plan = plan_for(case)?;
-    let scenario = resolve_scenario(&plan.options)?;
     // A program must not see the files of an earlier case.
     for id in &plan.layout.ids {
         remove_tree(&dir.join(id))?;
     }
 
-    let spec = RunSpec {
-        plan: &plan,
-        scenario,
-        programs: programs_for(case, &plan, program),
-        nodes_dir: dir,
-        limits: NodeLimits {
-            max_cpu_time: cancellation.limits.cpu_limit(NOMINAL_DURATION_S),
-            ..NodeLimits::default()
-        },
-        script: Some(case),
-        host_dirs: Vec::new(),
-        upgrades: BTreeMap::new(),
-        setup: Setup::Ready,
-    };
-
+    let spec = spec_for(case, &plan, program, dir, cancellation)?;
     cancellation.start_run(NOMINAL_DURATION_S);
-    let selected_clock = select_clock(clock, &plan, scenario)?;
+    let selected_clock = select_clock(clock, &plan, spec.scenario)?;
     let mut host = Host::open(selected_clock, &plan, dir).await?;
     let mut cause = None;
     let stop = StopHandle {
@@ -120,20 +108,11 @@ pub async fn run_transcript(
         is_trial: true,
         ..Probes::default()
     };
-    let (nodes, outcome) = host.drive(&spec, &mut |_| {}, stop, &mut probes).await?;
+    let (nodes, mut outcome) = host.drive(&spec, &mut |_| {}, stop, &mut probes).await?;
 
-    let (output, end) = outcome.script.expect("the engine ran a transcript");
+    let (output, end) = outcome.script.take().expect("the engine ran a transcript");
     let mut result = case.check(&output.lines);
-    let report = worst_self_report(outcome.report.checks);
-    if cause.is_none() && result.verdict == Verdict::Invalid {
-        cause = host.find_fault(&spec, &nodes);
-    }
-
-    // The files only help with debugging, so the result stands without them.
-    host.trim_files(dir);
-    let _ = host.close();
-
-    let (termination, node) = classify_end(case, end, cause, &nodes);
+    let (termination, node) = classify_end(case, end, cause.clone(), &nodes);
     let stderr_tail = nodes[node].stderr_tail.clone();
     let case_outcome = note::CaseOutcome {
         case,
@@ -142,18 +121,36 @@ pub async fn run_transcript(
         stderr_tail: &stderr_tail,
         flush_hint: program.language().map(Language::flush_hint),
     };
-    case_outcome.apply_to(&mut result);
-
+    let report = worst_self_report(outcome.report.checks);
+    outcome.report.checks = vec![case_outcome.to_check(&result)];
     let mut anomaly = (termination == Termination::EndlessLoop).then_some(AnomalyKind::EndlessLoop);
     if let Some(report) = report
-        && report.verdict() > result.verdict
+        && report.verdict() > outcome.report.checks[0].verdict()
     {
         anomaly = report.anomalies.first().map(|anomaly| anomaly.kind);
-        result.verdict = report.verdict();
-        result.note = report.summary;
+        outcome.report.checks = vec![report];
     }
 
+    let ended = EndedRun {
+        host: &host,
+        spec: &spec,
+        nodes: &nodes,
+        outcome: &outcome,
+    };
+    let circumstances = ended.circumstances(cause);
+    let conclusion = conclude(outcome.report.checks, &circumstances);
+    result.note = match conclusion.verdict {
+        Verdict::Valid => case_outcome.format_note(&result),
+        _ => conclusion.summary,
+    };
+    result.verdict = conclusion.verdict;
+
+    // The files only help with debugging, so the result stands without them.
+    host.trim_files(dir);
+    let _ = host.close();
+
     Ok(TranscriptRun {
+        stop_reason: circumstances.stop_reason,
         result,
         termination,
         anomaly,
@@ -178,6 +175,29 @@ fn plan_for(case: &Case) -> Result<Plan, RunError> {
         case.nodes.clone()
     };
     Ok(plan)
+}
+
+fn spec_for<'a>(
+    case: &'a Case,
+    plan: &'a Plan,
+    program: &Program,
+    dir: &'a Path,
+    cancellation: &Cancellation,
+) -> Result<RunSpec<'a>, RunError> {
+    Ok(RunSpec {
+        plan,
+        scenario: resolve_scenario(&plan.options)?,
+        programs: programs_for(case, plan, program),
+        nodes_dir: dir,
+        limits: NodeLimits {
+            max_cpu_time: cancellation.limits.cpu_limit(NOMINAL_DURATION_S),
+            ..NodeLimits::default()
+        },
+        script: Some(case),
+        host_dirs: Vec::new(),
+        upgrades: BTreeMap::new(),
+        setup: Setup::Ready,
+    })
 }
 
 /// Returns the program of each node: a peer that the case names, or the program under test.

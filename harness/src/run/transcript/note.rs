@@ -1,6 +1,7 @@
-//! Builds the explanatory note in the result of a transcript case.
+//! Builds the check and the explanatory note of a transcript case.
 
 use checker::Verdict;
+use checker::report::{Anomaly, AnomalyKind, CheckResult, Evidence};
 use engine::OutputBuffer;
 use workloads::suite::transcript::{Case, TranscriptResult};
 
@@ -17,14 +18,24 @@ pub(super) struct CaseOutcome<'a> {
 }
 
 impl CaseOutcome<'_> {
-    /// Updates the note and the verdict of `result` to reflect how the program terminated.
-    pub(super) fn apply_to(&self, result: &mut TranscriptResult) {
-        result.note = self.format_note(result);
-        if matches!(self.termination, Termination::Cancelled(_)) {
-            result.verdict = result.verdict.min(Verdict::Unknown);
-        } else if self.is_fatal() {
-            result.verdict = Verdict::Invalid;
-        }
+    /// Combines the comparison of the output with the way in which the program terminated.
+    pub(super) fn to_check(&self, result: &TranscriptResult) -> CheckResult {
+        const NAME: &str = "transcript";
+
+        let note = self.format_note(result);
+        let kind = if result.has_wrong_response() {
+            AnomalyKind::MalformedReply
+        } else if matches!(self.termination, Termination::Cancelled(_)) {
+            // The missing output could still have appeared.
+            return CheckResult::unknown(NAME, note);
+        } else if result.verdict == Verdict::Invalid || self.is_fatal() {
+            AnomalyKind::NoAnswer
+        } else {
+            let evidence =
+                Evidence::new(1, "transcript").filter(|_| result.verdict == Verdict::Valid);
+            return CheckResult::from_evidence(NAME, &note, evidence.ok_or(note.as_str()));
+        };
+        CheckResult::invalid(NAME, &note, vec![Anomaly::new(kind, &note)])
     }
 
     /// Returns true if the termination alone fails the case: the program did not start, or it
@@ -38,7 +49,7 @@ impl CaseOutcome<'_> {
     }
 
     /// Combines the note in `result` with the cause of termination and any hints.
-    fn format_note(&self, result: &TranscriptResult) -> String {
+    pub(super) fn format_note(&self, result: &TranscriptResult) -> String {
         if let Termination::StartFailed(error) = self.termination {
             return format!("could not be started: {}", error.describe_with_hint());
         }

@@ -77,7 +77,7 @@ fn fuzz(args: &str, first_seed: u64) {
 fn has_survived(output: &Output) -> bool {
     let document = output.json_or_null();
     matches!(document["verdict"].as_str(), Some("valid" | "unknown"))
-        && document["limit"].is_null()
+        && document["stop_reason"]["message"].is_null()
         && document["error"].is_null()
 }
 

@@ -14,8 +14,13 @@ use super::{attacker, limited_run, unprivileged_splitbrain};
 
 fn assert_host_fault(document: &Value, fault: HostFault) {
     assert_eq!(document["verdict"], "unknown", "{document:#}");
-    assert_eq!(document["machine_failed"], true, "{document:#}");
-    let reason = document["limit"].as_str().unwrap_or_default();
+    assert_eq!(
+        document["stop_reason"]["kind"], "host-failure",
+        "{document:#}"
+    );
+    let reason = document["stop_reason"]["message"]
+        .as_str()
+        .unwrap_or_default();
     assert!(reason.ends_with(&fault.to_string()), "{document:#}");
 }
 
@@ -108,7 +113,10 @@ fn self_inflicted_failure_is_a_verdict() {
         let outcome = limited_run(&node).output();
 
         outcome.assert_invalid();
-        assert_ne!(outcome.document["machine_failed"], true, "{code}");
+        assert_ne!(
+            outcome.document["stop_reason"]["kind"], "host-failure",
+            "{code}"
+        );
     }
 }
 

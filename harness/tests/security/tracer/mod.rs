@@ -39,8 +39,15 @@ fn assert_passes(code: &str) {
 
 /// Asserts that a run was stopped for `fault`, and that the machine is not blamed.
 fn assert_stopped_for(outcome: &RunOutput, fault: vtime::ProgramFault) {
-    assert_eq!(outcome.document["limit"], fault.to_string(), "{outcome}");
-    assert_ne!(outcome.document["machine_failed"], true, "{outcome}");
+    assert_eq!(
+        outcome.document["stop_reason"]["message"],
+        fault.to_string(),
+        "{outcome}"
+    );
+    assert_ne!(
+        outcome.document["stop_reason"]["kind"], "host-failure",
+        "{outcome}"
+    );
 }
 
 /// Returns a shell command that starts the binary in `env` without privileges, under the outer

@@ -41,8 +41,8 @@ pub fn run_to_junit(run: &VerdictDocument) -> Result<String, SerializeError> {
     }
 
     // A run that stopped early does not pass, even if all of its checks do.
-    if run.error.is_some() || !run.is_complete() {
-        let reason = run.error.as_ref().unwrap_or(&run.summary);
+    if run.circumstances.error.is_some() || !run.is_complete() {
+        let reason = run.circumstances.error.as_ref().unwrap_or(&run.summary);
         let status = status(Verdict::Unknown, reason, "harness", reason);
         suite.add_test_case(TestCase::new("harness", status));
     }
@@ -238,7 +238,9 @@ mod tests {
     fn run_that_the_machine_stopped_neither_passes_nor_fails() {
         let mut run = fixtures::invalid_verdict();
         run.verdict = Verdict::Unknown;
-        run.limit = Some("the disk is full".to_owned());
+        run.circumstances.stop_reason = Some(crate::document::StopReason::HostFailure(
+            "the disk is full".to_owned(),
+        ));
         assert!(!run_to_junit(&run).expect("XML").contains("<failure"));
 
         run.checks.retain(|check| check.verdict() == Verdict::Valid);
@@ -250,7 +252,7 @@ mod tests {
         let mut run = fixtures::invalid_verdict();
         run.checks[1].summary = "bell \u{7} & escape \u{1b}[31m <tag> ]]> \u{fffe}".to_owned();
         run.evidence.messages[0].body = "nul \u{0}".to_owned();
-        run.error = Some("\u{1}".to_owned());
+        run.circumstances.error = Some("\u{1}".to_owned());
         let xml = run_to_junit(&run).expect("XML");
         let bad = |c: char| (c.is_control() && c != '\n') || c == '\u{fffe}';
         assert!(!xml.contains(bad), "{xml}");

@@ -133,7 +133,7 @@ fn render_headline(run: &VerdictDocument, style: Style) -> String {
             to that point.";
         text += &format_paragraph(stopped, 0, style.columns());
     }
-    if let Some(error) = &run.error {
+    if let Some(error) = &run.circumstances.error {
         let error = format!("Harness error: {error}");
         text += &format_paragraph(&error, 0, style.columns());
     }

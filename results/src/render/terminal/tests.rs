@@ -76,8 +76,9 @@ fn adversarial_run() -> VerdictDocument {
     run.evidence.ops[0].end = None;
 
     run.nodes[2].stderr_tail = vec!["😀".repeat(70), "\u{1b}[31mred\u{1b}[0m".to_owned()];
-    run.interrupted = true;
-    run.error = Some("the disk is full".to_owned());
+    run.circumstances.stop_reason =
+        Some(crate::document::StopReason::Interrupt("Ctrl-C".to_owned()));
+    run.circumstances.error = Some("the disk is full".to_owned());
     run
 }
 

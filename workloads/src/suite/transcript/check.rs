@@ -39,6 +39,20 @@ pub struct TranscriptResult {
     pub requests: Vec<String>,
 }
 
+impl TranscriptResult {
+    /// Returns whether the case has failed in a way that more output could not repair: a request
+    /// got a wrong response, or there was too much output.
+    #[must_use]
+    pub fn has_wrong_response(&self) -> bool {
+        let is_same_request =
+            |field: &FieldComparison| field.is_match && field.path.ends_with("in_reply_to");
+        let is_answered =
+            |line: &MissingLine| line.nearest.is_some() && line.fields.iter().any(is_same_request);
+        self.verdict == Verdict::Invalid
+            && (self.is_complete || self.missing.iter().any(is_answered))
+    }
+}
+
 /// An expected line that did not appear in the output.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct MissingLine {

@@ -1,0 +1,137 @@
+//! Collects the facts about the machine that a finished run is concluded from.
+
+use checker::Verdict;
+use checker::report::CheckResult;
+use engine::EngineOutcome;
+use nix::libc::SIGXFSZ;
+use results::document::{Circumstances, StopReason};
+use vtime::Impact;
+use workloads::event::ExitStatus;
+use workloads::fault::ProcessState;
+
+use super::clock::describe_diagnostics;
+use super::host::Host;
+use crate::driver::{NodeReport, RunSpec};
+use crate::prepare::scenario::Machine;
+use crate::program::diagnose::{Lack, stop_reason};
+use crate::program::sandbox_policy::{Trust, active_layers};
+
+const FUTURE_CERTIFICATE: &str = "a certificate is not yet valid at the simulated date. Set \
+    date = \"today\" in [options], or pass --option date=today";
+const FILE_TOO_LARGE: &str = "the sandbox limits the length of a file (--disk-limit)";
+const DENIED_CALL: &str = "the sandbox denies some system calls, such as io_uring (--sandbox off)";
+
+/// A run whose programs have ended, and whose files are still in place.
+pub(super) struct EndedRun<'a> {
+    pub(super) host: &'a Host,
+    pub(super) spec: &'a RunSpec<'a>,
+    pub(super) nodes: &'a [NodeReport],
+    pub(super) outcome: &'a EngineOutcome,
+}
+
+impl EndedRun<'_> {
+    /// Returns the circumstances of the run, given the reason for which its driver stopped it.
+    pub(super) fn circumstances(&self, stop_reason: Option<StopReason>) -> Circumstances {
+        let engine_limit = self.outcome.exceeded_limit.clone().map(StopReason::Limit);
+        let mut circumstances = Circumstances {
+            stop_reason,
+            cut_short: self.outcome.report.was_cut_short,
+            ..Circumstances::default()
+        };
+        if let Host::Virtual(world, _) = self.host {
+            let describe = |impact| describe_diagnostics(world, self.spec.plan, impact);
+            circumstances.refusals = describe(Impact::Refusal);
+            circumstances.blind_spots = describe(Impact::BlindSpot);
+        }
+
+        // A program that has coped with the machine needs no excuse.
+        if self.checks_verdict() == Verdict::Invalid {
+            circumstances.stop_reason = circumstances.stop_reason.or_else(|| self.find_fault());
+            circumstances
+                .refusals
+                .extend(self.find_untraced_refusal().map(str::to_owned));
+        }
+        circumstances.stop_reason = circumstances.stop_reason.or(engine_limit);
+        circumstances
+    }
+
+    /// Returns a hint about the machine for a run that did not pass.
+    pub(super) fn hint(&self) -> Option<&'static str> {
+        if self.checks_verdict() == Verdict::Valid {
+            return None;
+        }
+        if self.is_traced() {
+            return self.reports(Lack::Date).then_some(FUTURE_CERTIFICATE);
+        }
+
+        let has_restarts = self
+            .spec
+            .plan
+            .faults
+            .iter()
+            .any(|planned| planned.fault.definition().process_state == ProcessState::Down);
+        let loses_files = has_restarts && active_layers().is_some();
+        loses_files.then_some("in real time, a restart empties /tmp and /dev/shm")
+    }
+
+    /// Returns the fault of the machine that may have made the run fail, if there is one.
+    fn find_fault(&self) -> Option<StopReason> {
+        let work_dir = self.host.work_dir(0).unwrap_or(self.spec.nodes_dir);
+        if let Some(full_disk) = stop_reason::detect_full_disk(work_dir) {
+            return Some(full_disk);
+        }
+
+        for (id, node) in self.spec.plan.layout.ids.iter().zip(self.nodes) {
+            let Some(status) = node.exit else { continue };
+            // The tracer knows why a process has ended, and has reported any fault of the host.
+            if !self.is_traced()
+                && let Some(fault) = stop_reason::from_untraced_exit(id, status, &node.stderr_tail)
+            {
+                return Some(fault);
+            }
+            // Only a graded program runs on a machine that its author did not set up.
+            if Trust::current().is_graded()
+                && let Some(fault) = stop_reason::from_missing_library(status, &node.stderr_tail)
+            {
+                return Some(fault);
+            }
+        }
+        None
+    }
+
+    /// Returns a refusal that only the programs have seen.
+    fn find_untraced_refusal(&self) -> Option<&'static str> {
+        if self.is_traced() {
+            let has_default_date = self.spec.plan.options.date.is_none();
+            return (has_default_date && self.reports(Lack::Date)).then_some(FUTURE_CERTIFICATE);
+        }
+
+        active_layers()?;
+        let is_signaled = |node: &NodeReport| node.exit == Some(ExitStatus::Signal(SIGXFSZ));
+        if self.nodes.iter().any(is_signaled) || self.reports(Lack::FileSize) {
+            return Some(FILE_TOO_LARGE);
+        }
+        self.reports(Lack::SystemCall).then_some(DENIED_CALL)
+    }
+
+    /// Returns whether a program reports `lack`. The summaries quote the errors that are on stdout.
+    fn reports(&self, lack: Lack) -> bool {
+        let summaries = self
+            .outcome
+            .report
+            .checks
+            .iter()
+            .map(|check| &check.summary);
+        let errors = self.nodes.iter().flat_map(|node| &node.stderr_tail);
+        let lines: Vec<&str> = summaries.chain(errors).map(String::as_str).collect();
+        lack.find_in(&lines.join("\n")).is_some()
+    }
+
+    fn checks_verdict(&self) -> Verdict {
+        Verdict::merge(self.outcome.report.checks.iter().map(CheckResult::verdict))
+    }
+
+    fn is_traced(&self) -> bool {
+        matches!(self.host, Host::Virtual(..))
+    }
+}
