@@ -8,7 +8,7 @@ use hardware::{ClockSkew, DiskFault, LostChange};
 use tracing::debug;
 use vtime::SocketCommand;
 use workloads::Event;
-use workloads::event::{ExitStatus, OutputTail, SelfReport};
+use workloads::event::{ExitStatus, OutputTail, SelfReport, TestStatus};
 
 use super::spec::RunFiles;
 use crate::program::diagnose::{
@@ -25,6 +25,14 @@ const TASK_STDERR_LINES: usize = 2000;
 const MAX_TEST_RECORDS: usize = 20_000;
 
 const MAX_LAST_OUTPUT_CHARS: usize = 280;
+
+/// The records that the test runner of a task has sent since its start.
+#[derive(Default)]
+struct TestRecords {
+    count: usize,
+    /// Whether any test has passed or failed.
+    has_result: bool,
+}
 
 /// A backend that runs the nodes, either as processes or as in-process state machines.
 pub(super) trait NodeBackend {
@@ -106,7 +114,7 @@ pub(super) struct Driver<'a, H> {
     /// The time at which the programs are next checked for reports.
     next_poll_ns: TimeNs,
     /// The number of records of tests from each task, since its last start.
-    test_record_counts: BTreeMap<usize, usize>,
+    test_records: BTreeMap<usize, TestRecords>,
 }
 
 impl<'a, H: NodeBackend> Driver<'a, H> {
@@ -126,7 +134,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
             sink,
             out: Vec::new(),
             next_poll_ns: 0,
-            test_record_counts: BTreeMap::new(),
+            test_records: BTreeMap::new(),
         };
         driver.engine.start(&mut driver.out);
         driver.execute_outputs();
@@ -219,12 +227,14 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
 
     /// Passes a record from the test runner of a task to the engine.
     pub(super) fn on_test_record(&mut self, node: usize, record: &str) {
-        let count = self.test_record_counts.entry(node).or_default();
-        *count += 1;
-        if self.files.is_task[node]
-            && *count <= MAX_TEST_RECORDS
-            && let Some(test) = parse_test_record(record)
-        {
+        let Some(test) = parse_test_record(record) else {
+            return;
+        };
+        let records = self.test_records.entry(node).or_default();
+        records.count += 1;
+        records.has_result |= matches!(test.status, TestStatus::Passed | TestStatus::Failed);
+
+        if self.files.is_task[node] && records.count <= MAX_TEST_RECORDS {
             self.engine
                 .record_report(node, SelfReport::Test(test), &mut self.out);
         }
@@ -234,7 +244,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
     fn collect_tests(&mut self, node: usize, stderr_tail: &[String]) {
         if let Some(Some(stdout)) = self.files.stdout.get(node)
             && self.files.is_task[node]
-            && !self.test_record_counts.contains_key(&node)
+            && !self.test_records.contains_key(&node)
         {
             for test in parse_tests(&stdout.tail(), stderr_tail) {
                 self.engine
@@ -243,11 +253,26 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
         }
     }
 
+    /// Returns the evidence that a successful task has run no test. Its records decide if it has
+    /// sent any, because its output also has the log of the code under test.
+    fn find_missing_tests(
+        &self,
+        node: usize,
+        stdout: &[String],
+        stderr: &[String],
+    ) -> Option<String> {
+        match self.test_records.get(&node) {
+            Some(records) if records.has_result => None,
+            Some(_) => find_empty_test_run(stdout, stderr).or(Some("0 passed".to_owned())),
+            None => find_empty_test_run(stdout, stderr),
+        }
+    }
+
     /// Starts a process, after taking what the previous one has left.
     fn start_process(&mut self, node: usize) {
         self.collect_reports(node, true);
         if self.files.is_task.get(node) == Some(&true) {
-            self.test_record_counts.remove(&node);
+            self.test_records.remove(&node);
             self.backend
                 .with_stderr(node, |log| log.reset_tail(TASK_STDERR_LINES));
             if let Some(log) = &mut self.files.stdout[node] {
@@ -272,7 +297,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
                 summary.last_output = last_line
                     .filter(|_| stderr_tail.is_empty())
                     .map(|line| truncate(&line, MAX_LAST_OUTPUT_CHARS));
-            } else if let Some(line) = find_empty_test_run(&log.tail(), &stderr_tail) {
+            } else if let Some(line) = self.find_missing_tests(node, &log.tail(), &stderr_tail) {
                 self.engine
                     .record_report(node, SelfReport::NoTests(line), &mut self.out);
             }

@@ -1,7 +1,7 @@
 //! Explains the failure of a program from its output and its exit.
 //!
 //! - `stack_trace`, `stack_dump`: the error of a crash, and the stacks of all threads.
-//! - `assertions`, `sanitizers`, `test_output`, `test_results`: what a program reports itself.
+//! - `assertions`, `sanitizers`, `test_results`: what a program reports itself.
 //! - `location`: the source locations in all of these.
 //! - `messages`: the errors with which tools report that the machine lacks something.
 //! - `stop_reason`: tells the limits of a program from the failures of the machine.
@@ -13,7 +13,6 @@ mod sanitizers;
 mod stack_dump;
 mod stack_trace;
 pub(crate) mod stop_reason;
-mod test_output;
 mod test_results;
 
 pub(crate) use location::parse_source_lines;
@@ -22,5 +21,4 @@ pub(crate) use sanitizers::SanitizerParser;
 pub(crate) use stack_dump::parse_stack_dump;
 pub use stack_trace::{CrashInfo, summarize_exit};
 pub(crate) use stop_reason::is_kill;
-pub(crate) use test_output::find_empty_test_run;
-pub(crate) use test_results::{parse_test_record, parse_tests};
+pub(crate) use test_results::{find_empty_test_run, parse_test_record, parse_tests};

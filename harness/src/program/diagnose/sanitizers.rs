@@ -17,6 +17,8 @@ const MAX_ACCESSES: usize = 3;
 #[derive(Default)]
 pub(crate) struct SanitizerParser {
     current: Option<PartialReport>,
+    /// Whether the previous line was the rule with which a race detector opens its report.
+    is_after_rule: bool,
     /// The access whose location has not appeared yet.
     access: Option<String>,
     reports: Vec<SelfReport>,
@@ -38,7 +40,10 @@ impl SanitizerParser {
     }
 
     pub(crate) fn on_line(&mut self, line: &str) {
-        if let Some(defect) = parse_header(line) {
+        // Other sanitizers start with the process ID. A log line has neither.
+        let may_be_header = self.is_after_rule || line.starts_with("==");
+        self.is_after_rule = line == "==================";
+        if may_be_header && let Some(defect) = parse_header(line) {
             self.end_report();
             self.current = Some(PartialReport {
                 defect: truncate(defect, 80),

@@ -2,91 +2,24 @@
 //!
 //! In virtual time, unittest and pytest send records through the tracer instead.
 
+mod runners;
+mod summary;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use checker::formatting::truncate;
 use regex::{Captures, Regex};
+use results::quote::strip_ansi;
+use serde::Deserialize;
 use workloads::event::{TestResult, TestStatus};
 
 use super::CrashInfo;
 use super::location::{base_name, is_library_path};
-use super::test_output::{compile, plain_output};
+use runners::{Format, RUNNERS};
+pub(crate) use summary::find_empty_test_run;
 
 const MAX_TEXT_CHARS: usize = 200;
-
-/// The output of one runner. Each header starts a section, which ends at the next one.
-struct Format {
-    /// One of these occurs in the output. Searching for them saves compiling the patterns.
-    markers: &'static [&'static str],
-    /// A line about one test, with the groups `name` and `status`. The default is a failure.
-    header: &'static str,
-    /// The places that a section names, in the group `at`.
-    location: &'static str,
-    /// The messages in a section, in the group `error`.
-    error: &'static str,
-    /// Whether the last match of these two explains a failure, rather than the first.
-    is_cause_last: bool,
-}
-
-const FORMATS: [Format; 7] = [
-    // go test. Logs look like errors, but the last line is most likely one.
-    Format {
-        markers: &["=== RUN", "--- FAIL"],
-        header: r"^ *(?:===|---) (?<status>[A-Z]+):? +(?<name>[^ \n]+)",
-        location: r"^ +(?<at>[^ \n]+\.go:\d+):",
-        error: r"^(?: +[^ \n]+\.go:\d+: |[ \t]+Error:[ \t]+)(?<error>.+)",
-        is_cause_last: true,
-    },
-    // cargo test
-    Format {
-        markers: &["test result: ", "running "],
-        header: r"^(?:test|----) (?<name>[^ \n]+) (?:\.\.\. (?<status>[A-Za-z]*)|stdout ----)",
-        location: r"panicked at (?<at>[^:\n]+:\d+)",
-        error: r"panicked at .*\n(?<error>.+)",
-        is_cause_last: false,
-    },
-    // TAP, as in `node --test`
-    Format {
-        markers: &["ok 1"],
-        header: r"^ *(?<status>ok|not ok) \d+ (?:- )?(?<name>.+?)(?<skip> # (?i:skip|todo).*)?$",
-        location: r"(?<at>[^ (\n]+:\d+):\d+\)?$",
-        error: r"^ +(?:error|message): (?:\|-\n)?(?<error>.+)",
-        is_cause_last: false,
-    },
-    // pytest
-    Format {
-        markers: &["= FAILURES =", "= ERRORS ="],
-        header: r"^_+ (?:ERROR at [a-z]+ of )?(?<name>[^_ ].*) _+$",
-        location: r"^(?<at>[^ \n]+\.py:\d+):(?: in .*| ?[A-Za-z]*)$",
-        error: r"(?:^[^E\n].*|^)\nE +(?<error>.+)",
-        is_cause_last: true,
-    },
-    // The summary of pytest
-    Format {
-        markers: &["::"],
-        header: r"^(?:FAILED|ERROR) (?<name>[^ \n]+::[^ \n]+)",
-        location: r"^(?<at>[^ \n]+\.py:\d+):",
-        error: r" - (?<error>.+)",
-        is_cause_last: false,
-    },
-    // unittest
-    Format {
-        markers: &["\nRan "],
-        header: r"^(?:FAIL|ERROR): (?<name>[^ \n]+) \(",
-        location: r#"File "(?<at>.*", line \d+)"#,
-        error: r"^  .*\n(?<error>[A-Za-z].*)",
-        is_cause_last: true,
-    },
-    // Jest, and the `spec` reporter of Node.js
-    Format {
-        markers: &["Tests: ", "ℹ tests "],
-        header: r"^ *(?<status>[✓✔✕✖●﹣]) (?:.* › )?(?<name>.*?[^:\n])(?: \([0-9.]+ ?ms\).*)?$",
-        location: r"(?<at>[^ (\n]+:\d+):\d+\)?(?: \{)?$",
-        error: r"\n+ +(?<error>[A-Za-z'].*)",
-        is_cause_last: false,
-    },
-];
 
 /// Parses a [`vtime::EventKind::TestRecord`].
 pub(crate) fn parse_test_record(record: &str) -> Option<TestResult> {
@@ -102,12 +35,51 @@ pub(crate) fn parse_test_record(record: &str) -> Option<TestResult> {
 /// Returns the tests that the output names, in order. Takes time linear in its length.
 pub(crate) fn parse_tests(stdout: &[String], stderr: &[String]) -> Vec<TestResult> {
     let output = plain_output(stdout, stderr);
-    FORMATS
+    RUNNERS
         .iter()
+        .flat_map(|runner| runner.formats)
         .filter(|format| format.markers.iter().any(|marker| output.contains(marker)))
         .map(|format| combine(format.parse_sections(&output)))
         .find(|tests| !tests.is_empty())
         .unwrap_or_default()
+}
+
+/// Compiles a pattern over lines. ASCII classes compile much faster than those of Unicode.
+fn compile(pattern: &str) -> Regex {
+    let ascii = pattern.replace(r"\d", "[0-9]").replace(r"\b", r"(?-u:\b)");
+    Regex::new(&format!("(?m){ascii}")).expect("the pattern is valid")
+}
+
+/// A line of `go test -json`.
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct GoEvent {
+    test: Option<String>,
+    #[serde(default)]
+    output: String,
+}
+
+/// Joins the output of a task, without colors. Events of Go become the text of `go test -v`.
+fn plain_output(stdout: &[String], stderr: &[String]) -> String {
+    let mut text = String::new();
+    let mut current_test = None;
+    for line in stdout.iter().chain(stderr) {
+        if line.contains("\"Action\":")
+            && let Ok(event) = serde_json::from_str::<GoEvent>(line)
+        {
+            if let Some(test) = &event.test
+                && event.test != current_test
+            {
+                text += &format!("=== NAME {test}\n");
+            }
+            current_test = event.test;
+            text += &event.output;
+        } else {
+            text += line;
+            text.push('\n');
+        }
+    }
+    strip_ansi(&text)
 }
 
 impl Format {
