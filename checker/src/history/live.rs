@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use super::origin::{is_dequeue, means_empty};
-use super::{Event, EventError, HistoryBuilder, Origin, Val};
+use super::origin::{is_dequeue, is_empty_message};
+use super::{ErrorName, Event, EventError, HistoryBuilder, Origin, Val};
 use crate::history::event_kind::EventKind;
 use crate::history::operation::{Invocation, Operation};
 
@@ -85,5 +85,8 @@ fn is_unavailable(op: &Operation) -> bool {
         return false;
     };
     let is_failed_dequeue = op.is_fail() && is_dequeue(&op.invocation.f);
-    is_failed_dequeue && !means_empty(&error.name) && !means_empty(&error.text)
+    is_failed_dequeue
+        && error.name != ErrorName::Refused
+        && !is_empty_message(error.name.as_ref())
+        && !is_empty_message(&error.text)
 }

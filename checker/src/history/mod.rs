@@ -14,6 +14,7 @@
 //! [`Completion`] during a test run, and [`HistoryLine`] is the serialized form of either.
 
 mod canonical;
+mod error_name;
 mod event_kind;
 mod faults;
 mod format;
@@ -39,8 +40,8 @@ mod value;
 use rustc_hash::FxHashMap;
 
 use crate::interface::{Declaration, Function, Interface, Meanings};
-
 pub use canonical::{canonical_json, json_integer};
+pub use error_name::ErrorName;
 pub use event_kind::EventKind;
 pub use faults::FaultIntervals;
 pub use format::diagram::read_diagram;

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::ErrorName;
+
 /// The reason why an operation did not complete with `ok`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct OpError {
@@ -9,7 +11,7 @@ pub struct OpError {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<i64>,
     /// A short name, such as `timeout`, `key-does-not-exist`, `malformed-reply` or `node-down`.
-    pub name: String,
+    pub name: ErrorName,
     /// The output of the node, such as its error message. Never a text of the harness.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub text: String,
@@ -92,10 +94,10 @@ pub enum EndReason {
 impl OpError {
     /// Creates an error without a cause, such as one that the node reported.
     #[must_use]
-    pub fn new(code: Option<i64>, name: &str, text: &str) -> Self {
+    pub fn new(code: Option<i64>, name: impl Into<ErrorName>, text: &str) -> Self {
         Self {
             code,
-            name: name.to_owned(),
+            name: name.into(),
             text: text.to_owned(),
             cause: None,
         }
@@ -104,7 +106,7 @@ impl OpError {
     /// Returns whether `code` is the status of an HTTP response. The message then includes it.
     #[must_use]
     pub fn is_http_status(&self) -> bool {
-        self.name == "status"
+        self.name == ErrorName::Status
     }
 
     /// Returns whether the error code is 0 (`timeout`) or 11 (`temporarily-unavailable`), or an
@@ -118,7 +120,10 @@ impl OpError {
     /// Returns whether the request never reached a node.
     #[must_use]
     pub fn was_not_sent(&self) -> bool {
-        matches!(self.name.as_str(), "node-down" | "connection-refused")
+        matches!(
+            self.name,
+            ErrorName::NodeDown | ErrorName::ConnectionRefused
+        )
     }
 
     /// Describes the cause, or returns the node's own message, which may be empty.
@@ -171,19 +176,19 @@ impl OpError {
 impl From<ErrorCause> for OpError {
     fn from(cause: ErrorCause) -> Self {
         let name = match cause {
-            ErrorCause::Timeout { .. } | ErrorCause::MissingNewline { .. } => "timeout",
+            ErrorCause::Timeout { .. } | ErrorCause::MissingNewline { .. } => ErrorName::Timeout,
             ErrorCause::NodeDown
             | ErrorCause::NodeStarting
             | ErrorCause::NodeExited
             | ErrorCause::InitRefused
-            | ErrorCause::NodeNotInitialized => "node-down",
-            ErrorCause::KilledWhilePending | ErrorCause::ExitedWhilePending => "node-lost",
-            ErrorCause::RunEnded(_) => "interrupted",
-            ErrorCause::LeaseExpired => "expired",
-            ErrorCause::ConnectionRefused => "connection-refused",
-            ErrorCause::ConnectionClosed => "connection-reset",
-            ErrorCause::NotHttp => "malformed-answer",
-            ErrorCause::HttpResponse { .. } => "status",
+            | ErrorCause::NodeNotInitialized => ErrorName::NodeDown,
+            ErrorCause::KilledWhilePending | ErrorCause::ExitedWhilePending => ErrorName::NodeLost,
+            ErrorCause::RunEnded(_) => ErrorName::Interrupted,
+            ErrorCause::LeaseExpired => ErrorName::Expired,
+            ErrorCause::ConnectionRefused => ErrorName::ConnectionRefused,
+            ErrorCause::ConnectionClosed => ErrorName::ConnectionReset,
+            ErrorCause::NotHttp => ErrorName::MalformedAnswer,
+            ErrorCause::HttpResponse { .. } => ErrorName::Status,
         };
         Self {
             cause: Some(cause),

@@ -2,7 +2,7 @@
 
 use rustc_hash::FxHashMap;
 
-use super::{History, Op, Val, ValueTable};
+use super::{ErrorName, History, Op, Val, ValueTable};
 use crate::history::timed_op::NEVER;
 use crate::interface::{Function, Interface};
 
@@ -28,16 +28,61 @@ pub(super) fn is_dequeue(name: &str) -> bool {
     Interface::Container.function(name) == Some(Function::Take)
 }
 
-/// Returns whether the error of a failed dequeue, in any notation, allows that the queue was empty.
-/// Jepsen's clients give no error in that case, or one such as `:empty` or `:exhausted`.
+/// Returns whether the error of a failed dequeue, in JSON or EDN, allows that the queue was empty.
+/// Jepsen's clients give no error in that case, or one such as `:empty` or `[:exhausted "why"]`.
 pub(super) fn means_empty(error: &str) -> bool {
-    // `refused` is a match of a `fail` pattern in a workload file.
-    const NAMES: [&str; 3] = ["refused", "key-does-not-exist", "precondition-failed"];
-    let error = error.to_ascii_lowercase();
-    matches!(error.trim(), "nil" | "null")
-        || error.contains("empty")
-        || error.contains("exhausted")
-        || error.split('"').any(|string| NAMES.contains(&string))
+    let atoms = split_atoms(error);
+    if !error.trim_start().starts_with('{') {
+        return atoms.first().is_some_and(|atom| is_empty_message(atom));
+    }
+
+    atoms.windows(2).any(|field| match field {
+        ["name", name] if *name == ErrorName::Refused.as_ref() => true,
+        ["name" | "type" | "text", value] => is_empty_message(value),
+        _ => false,
+    })
+}
+
+/// Returns whether a whole name or message, in any case and punctuation, reports an empty queue.
+pub(super) fn is_empty_message(text: &str) -> bool {
+    const MESSAGES: [&str; 10] = [
+        "nil",
+        "null",
+        "empty",
+        "exhausted",
+        "empty queue",
+        "queue empty",
+        "queue is empty",
+        "the queue is empty",
+        "key does not exist",
+        "precondition failed",
+    ];
+
+    fn letters(text: &str) -> impl Iterator<Item = u8> {
+        text.bytes()
+            .filter(u8::is_ascii_alphanumeric)
+            .map(|byte| byte.to_ascii_lowercase())
+    }
+    MESSAGES
+        .iter()
+        .any(|message| letters(message).eq(letters(text)))
+}
+
+/// Returns the strings, keywords and other scalars of a JSON or EDN value, without their quotes.
+fn split_atoms(value: &str) -> Vec<&str> {
+    let is_separator =
+        |character: char| character.is_whitespace() || "[]{}(),:".contains(character);
+
+    let mut atoms = Vec::new();
+    for (index, part) in value.split('"').enumerate() {
+        let is_string = index % 2 == 1;
+        if is_string {
+            atoms.push(part);
+        } else {
+            atoms.extend(part.split(is_separator).filter(|atom| !atom.is_empty()));
+        }
+    }
+    atoms
 }
 
 /// The identity of a replica.
@@ -195,5 +240,26 @@ mod tests {
         assert_eq!(replicas.names, ["process c1", "process 7"]);
         assert_eq!(replicas.replica_by_op, [0, 1]);
         assert_eq!(replicas.is_final, [false, false]);
+    }
+
+    #[test]
+    fn only_a_whole_error_means_an_empty_queue() {
+        for (empty, other) in [
+            (":exhausted", ":pool-exhausted"),
+            (
+                r#""Queue is empty.""#,
+                r#""empty response from the server""#,
+            ),
+            (r#"[:empty "no jobs"]"#, "[:pool :exhausted]"),
+            ("{:type :empty}", "{:type :timeout, :body nil}"),
+            (r#"{"name":"refused"}"#, r#""refused""#),
+            (
+                r#"{"name":"abort","text":"empty"}"#,
+                r#"{"name":"abort","text":"retries exhausted"}"#,
+            ),
+        ] {
+            assert!(means_empty(empty), "{empty}");
+            assert!(!means_empty(other), "{other}");
+        }
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use checker::Verdict;
 use results::VerdictDocument;
 use results::campaign::RunRecord;
-use results::document::MACHINE_OR_PROGRAM;
+use results::document::ItemCause;
 use results::outcome::CommandOutcome;
 use results::quote::escape_and_truncate_end;
 use results::run_dir::{
@@ -130,7 +130,7 @@ pub(super) fn record_worker_failure(planned: RunRecord, error: &WorkerError) -> 
         verdict: Verdict::Unknown,
         machine_failed: true,
         event: None,
-        cause: MACHINE_OR_PROGRAM.to_owned(),
+        cause: ItemCause::MachineOrProgram.into(),
         summary: escape_and_truncate_end(&error.to_string(), MAX_SUMMARY_CHARS),
         ..planned
     }

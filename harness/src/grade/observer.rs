@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use results::document::ItemResult;
+use results::document::{ItemCause, ItemResult};
 use workloads::Event;
 use workloads::campaign::Timing;
 use workloads::suite::Item;
@@ -17,7 +17,7 @@ pub enum StepOutcome {
     /// The process that ran the step has died.
     Aborted {
         /// The `cause` of the item.
-        cause: String,
+        cause: ItemCause,
         /// The explanation.
         note: String,
     },

@@ -5,9 +5,7 @@ use std::cmp::Reverse;
 use checker::Verdict;
 use checker::report::{AnomalyKind, CheckCategory, Score};
 use results::VerdictDocument;
-use results::document::{
-    GradeDocument, ItemResult, MACHINE_FAILED, MACHINE_OR_PROGRAM, Mismatch, NodeReport, StopReason,
-};
+use results::document::{GradeDocument, ItemCause, ItemResult, Mismatch, NodeReport, StopReason};
 use workloads::suite::transcript::{TranscriptResult, render_side_by_side};
 use workloads::suite::{Item, Suite, transcript};
 
@@ -37,7 +35,7 @@ pub(super) fn score_transcript(item: &Item, outcome: Result<TranscriptRun, Strin
     if matches!(run.termination, Termination::StartFailed(..)) {
         // The program never started, so do not report its missing output.
         return ItemResult {
-            cause: "start-failed".to_owned(),
+            cause: "start-failed".into(),
             note: run.result.note,
             ..base_result(item, Verdict::Invalid)
         };
@@ -47,13 +45,14 @@ pub(super) fn score_transcript(item: &Item, outcome: Result<TranscriptRun, Strin
     let has_crashed = matches!(run.termination, Termination::Exited(status) if status.is_failure());
     let mut row = base_result(item, result.verdict);
     if result.verdict != Verdict::Valid {
-        row.cause = match crash_location(&run.stderr_tail) {
+        let label = match crash_location(&run.stderr_tail) {
             Some(location) if has_crashed => location,
             _ if run.termination == Termination::EndlessLoop => {
                 AnomalyKind::EndlessLoop.to_string()
             }
             _ => first_difference(&result),
         };
+        row.cause = ItemCause::Other(label);
         row.kind = match run.anomaly {
             Some(kind) => kind.to_string(),
             None => transcript_failure_kind(&result, has_crashed),
@@ -177,11 +176,11 @@ pub(super) fn score_runs(
     if worst.verdict == Verdict::Unknown
         && let Some(cause) = machine_cause(&runs)
     {
-        row.cause = cause.to_owned();
+        row.cause = cause;
     } else if expect != Verdict::Invalid
         && let Some(run) = worst.run
     {
-        row.cause = failure_cause(run);
+        row.cause = failure_cause(run).into();
     }
 
     if expect == Verdict::Valid {
@@ -210,15 +209,15 @@ fn worst_run(runs: &[Result<VerdictDocument, String>], expect: Verdict) -> Optio
 }
 
 /// Returns the cause for an item if the machine has spoiled any of its runs, or may have.
-fn machine_cause(runs: &[Result<VerdictDocument, String>]) -> Option<&'static str> {
+fn machine_cause(runs: &[Result<VerdictDocument, String>]) -> Option<ItemCause> {
     let has_machine_failed = runs.iter().any(|run| match run {
         Ok(run) => run.has_machine_failed(),
         Err(_) => true,
     });
     if has_machine_failed {
-        Some(MACHINE_FAILED)
+        Some(ItemCause::MachineFailed)
     } else if runs.iter().flatten().any(|run| run.suspects_machine()) {
-        Some(MACHINE_OR_PROGRAM)
+        Some(ItemCause::MachineOrProgram)
     } else {
         None
     }
@@ -322,7 +321,7 @@ pub(super) fn score_sub_suite(item: &Item, grade: &GradeDocument) -> ItemResult 
 /// Returns the result of an item that was skipped because the startup check failed.
 pub(super) fn start_failure_result(item: &Item, start: &VerdictDocument) -> ItemResult {
     ItemResult {
-        cause: start.cause().to_owned(),
+        cause: start.cause().into(),
         note: format!("not run: {}", start.summary),
         ..base_result(item, Verdict::Invalid)
     }
@@ -339,7 +338,7 @@ pub(super) fn unknown_result(item: &Item, note: String) -> ItemResult {
 /// Returns an `unknown` result for an item that the machine could not run.
 pub(super) fn machine_failure(item: &Item, note: String) -> ItemResult {
     ItemResult {
-        cause: MACHINE_FAILED.to_owned(),
+        cause: ItemCause::MachineFailed,
         ..unknown_result(item, note)
     }
 }
@@ -347,7 +346,7 @@ pub(super) fn machine_failure(item: &Item, note: String) -> ItemResult {
 /// Returns an `unknown` result for an item that either the machine or the program has spoiled.
 pub(super) fn suspected_machine_failure(item: &Item, note: String) -> ItemResult {
     ItemResult {
-        cause: MACHINE_OR_PROGRAM.to_owned(),
+        cause: ItemCause::MachineOrProgram,
         ..unknown_result(item, note)
     }
 }
@@ -369,7 +368,7 @@ pub fn placeholder_grade(
     note: &str,
 ) -> GradeDocument {
     let items = suite.items.iter().map(|item| ItemResult {
-        cause: cause.to_owned(),
+        cause: cause.into(),
         note: note.to_owned(),
         ..base_result(item, verdict)
     });
@@ -389,7 +388,7 @@ pub fn unprepared_grade(suite: &Suite, error: &PrepareError) -> GradeDocument {
 /// Returns the result of an item whose program could not be found or built.
 pub(super) fn unprepared_result(item: &Item, error: &PrepareError) -> ItemResult {
     ItemResult {
-        cause: error.kind.as_str().to_owned(),
+        cause: error.kind.cause(),
         note: error.message.clone(),
         stderr_tail: error.output.clone(),
         ..base_result(item, error.kind.verdict())

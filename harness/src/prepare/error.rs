@@ -1,7 +1,7 @@
 //! The errors that keep a program from being run.
 
 use checker::Verdict;
-use results::document::{MACHINE_FAILED, MACHINE_OR_PROGRAM, NOT_ATTEMPTED};
+use results::document::ItemCause;
 use results::quote::escape_and_truncate_middle;
 use sandbox::lookup;
 
@@ -67,19 +67,19 @@ impl PrepareError {
 }
 
 impl PrepareErrorKind {
-    /// Returns the label that grades use as the `cause` of each item.
+    /// Returns the cause that a grade gives each item.
     #[must_use]
-    pub fn as_str(self) -> &'static str {
+    pub fn cause(self) -> ItemCause {
         match self {
-            Self::Unreadable => "unreadable",
-            Self::NoProgram => "no-program",
-            Self::WrongLayout => "wrong-layout",
-            Self::NotAttempted => NOT_ATTEMPTED,
-            Self::AmbiguousProgram => "ambiguous-program",
-            Self::BuildFailed => "build-failed",
-            Self::BuildLimit => "build-limit",
-            Self::MachineOrProgram => MACHINE_OR_PROGRAM,
-            Self::MachineFailed => MACHINE_FAILED,
+            Self::Unreadable => "unreadable".into(),
+            Self::NoProgram => ItemCause::NoProgram,
+            Self::WrongLayout => "wrong-layout".into(),
+            Self::NotAttempted => ItemCause::NotAttempted,
+            Self::AmbiguousProgram => ItemCause::AmbiguousProgram,
+            Self::BuildFailed => "build-failed".into(),
+            Self::BuildLimit => "build-limit".into(),
+            Self::MachineOrProgram => ItemCause::MachineOrProgram,
+            Self::MachineFailed => ItemCause::MachineFailed,
         }
     }
 

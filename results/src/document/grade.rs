@@ -4,15 +4,7 @@ use checker::Verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::VerdictDocument;
-
-/// The `cause` of an item that could not be decided because of the machine. A retry may succeed.
-pub const MACHINE_FAILED: &str = "machine-failed";
-/// The `cause` of an item for which either the machine or the program is to blame, as with a
-/// missing library or the wall-clock limit. A retry may succeed.
-pub const MACHINE_OR_PROGRAM: &str = "machine-or-program";
-/// The `cause` of an item for which the submission has no program.
-pub const NOT_ATTEMPTED: &str = "not-attempted";
+use super::{ItemCause, VerdictDocument};
 
 /// The result of running a suite, as printed by `grade --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -80,7 +72,7 @@ impl GradeDocument {
     pub fn has_machine_failure(&self) -> bool {
         self.leaves()
             .iter()
-            .any(|item| item.cause == MACHINE_FAILED)
+            .any(|item| item.cause == ItemCause::MachineFailed)
     }
 
     /// Returns the items, with each nested suite replaced by its leaf items.
@@ -114,7 +106,7 @@ impl GradeDocument {
         }
 
         let mut attempted = self.leaves();
-        attempted.retain(|item| item.cause != NOT_ATTEMPTED);
+        attempted.retain(|item| item.cause != ItemCause::NotAttempted);
         let is_decided = attempted.is_empty()
             || attempted
                 .iter()
@@ -171,8 +163,9 @@ pub struct ItemResult {
     pub note: String,
     /// A short label for the cause of the failure. Items that failed for the same reason have the
     /// same label.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub cause: String,
+    #[serde(default, skip_serializing_if = "ItemCause::is_none")]
+    #[schemars(with = "String")]
+    pub cause: ItemCause,
     /// The kind of failure of a transcript, such as `wrong body.value`. Unlike `cause`, it has no
     /// details of the program.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -218,7 +211,7 @@ impl ItemResult {
             weak: false,
             time_s: 0.0,
             note: String::new(),
-            cause: String::new(),
+            cause: ItemCause::None,
             kind: String::new(),
             mismatches: Vec::new(),
             requests: Vec::new(),
@@ -233,10 +226,9 @@ impl ItemResult {
     /// Returns whether the state of the machine may have kept this item from being decided.
     #[must_use]
     pub fn is_worth_retrying(&self) -> bool {
-        let causes = [MACHINE_FAILED, MACHINE_OR_PROGRAM];
         self.leaves()
             .iter()
-            .any(|item| causes.contains(&item.cause.as_str()))
+            .any(|item| item.cause.is_worth_retrying())
     }
 
     /// Returns the leaf items of a nested suite, or just this item if it has no children.
@@ -269,7 +261,7 @@ impl ItemResult {
         match self.failed_run() {
             Some(run) => run.cause(),
             None if !self.kind.is_empty() => &self.kind,
-            None if !self.cause.is_empty() => &self.cause,
+            None if !self.cause.is_none() => self.cause.as_ref(),
             None if self.verdict == Verdict::Unknown => "undecided",
             None => "unexpected-result",
         }
@@ -383,31 +375,34 @@ mod tests {
     #[test]
     fn machine_failure_leaves_no_score() {
         let failed = ItemResult::new("a", "", Verdict::Invalid, 5);
-        let score = |cause: &str| {
+        let score = |cause| {
             let undecided = ItemResult {
-                cause: cause.to_owned(),
+                cause,
                 ..ItemResult::new("b", "", Verdict::Unknown, 5)
             };
             GradeDocument::new("s", "", &[], vec![failed.clone(), undecided]).score()
         };
-        assert_eq!(score(""), Some(0));
-        assert_eq!(score(MACHINE_FAILED), None);
+        assert_eq!(score("".into()), Some(0));
+        assert_eq!(score(ItemCause::MachineFailed), None);
     }
 
     #[test]
     fn undecided_item_does_not_withhold_the_others() {
-        let item = |verdict, cause: &str| ItemResult {
-            cause: cause.to_owned(),
+        let item = |verdict, cause| ItemResult {
+            cause,
             ..ItemResult::new("a", "", verdict, 5)
         };
         let score_next_to = |other| {
-            let undecided = item(Verdict::Unknown, MACHINE_OR_PROGRAM);
+            let undecided = item(Verdict::Unknown, ItemCause::MachineOrProgram);
             GradeDocument::new("s", "", &[], vec![undecided, other]).score()
         };
-        assert_eq!(score_next_to(item(Verdict::Valid, "")), Some(5));
-        assert_eq!(score_next_to(item(Verdict::Invalid, "")), Some(0));
-        assert_eq!(score_next_to(item(Verdict::Invalid, NOT_ATTEMPTED)), None);
-        assert_eq!(score_next_to(item(Verdict::Unknown, "")), None);
+        assert_eq!(score_next_to(item(Verdict::Valid, "".into())), Some(5));
+        assert_eq!(score_next_to(item(Verdict::Invalid, "".into())), Some(0));
+        assert_eq!(
+            score_next_to(item(Verdict::Invalid, ItemCause::NotAttempted)),
+            None
+        );
+        assert_eq!(score_next_to(item(Verdict::Unknown, "".into())), None);
     }
 
     #[test]

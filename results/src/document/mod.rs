@@ -10,6 +10,7 @@ mod conclusion;
 mod environment;
 mod evidence;
 mod grade;
+mod item_cause;
 mod multi_run;
 mod sandbox_info;
 mod stats;
@@ -29,9 +30,8 @@ pub use evidence::{
     Evidence, EvidenceCompletion, EvidenceEvent, EvidenceMessage, EvidenceOp, NodeStacks, Setup,
     StderrExcerpt, ThreadStack, TrafficSummary,
 };
-pub use grade::{
-    GradeDocument, ItemResult, MACHINE_FAILED, MACHINE_OR_PROGRAM, Mismatch, NOT_ATTEMPTED,
-};
+pub use grade::{GradeDocument, ItemResult, Mismatch};
+pub use item_cause::ItemCause;
 pub use multi_run::MultiRunDocument;
 pub use sandbox_info::{SandboxInfo, SandboxLevel};
 pub use stats::Stats;

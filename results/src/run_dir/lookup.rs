@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use checker::history::{HistoryLine, OpError};
 use checker::report::{Anomaly, AnomalyKind, CheckResult};
 use checker::{EventKind, Verdict};
-
 use serde_json::Value;
 use workloads::Event;
 use workloads::event::MessageEvent;
@@ -198,7 +197,7 @@ fn format_value(value: &Value) -> String {
 fn format_error(error: &OpError) -> String {
     let mut text = match error.code {
         Some(code) => format!("error {code} ({})", error.name),
-        None => error.name.clone(),
+        None => error.name.to_string(),
     };
     let message = error.message();
     if !message.is_empty() {

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use checker::formatting::pluralize;
-use checker::history::{ErrorCause, OpError, Operation};
+use checker::history::{ErrorCause, ErrorName, OpError, Operation};
 use checker::report::{
     Anomaly, AnomalyCollector, AnomalyKind, CheckCategory, CheckResult, Evidence,
 };
@@ -53,7 +53,7 @@ const OVERLOAD_MESSAGES_PER_OP: u64 = 500;
 struct FunctionTally {
     invoked: u64,
     ok: u64,
-    errors: BTreeMap<String, u64>,
+    errors: BTreeMap<ErrorName, u64>,
     /// Whether an operation was invoked after the earlier faults had stopped excusing a failure.
     has_outlasted_faults: bool,
     /// The first operation that was not acknowledged, as evidence.
@@ -115,7 +115,7 @@ impl ProgressCheck {
 
         // An operation that the end of the run interrupted had no time to get a response.
         let error = op.completion.error.as_ref();
-        if !invocation.is_final || error.is_some_and(|error| error.name == "interrupted") {
+        if !invocation.is_final || error.is_some_and(|error| error.name == ErrorName::Interrupted) {
             return;
         }
 
@@ -157,16 +157,16 @@ impl ProgressCheck {
     /// correct program can be unavailable while faults leave it without a majority.
     fn is_explained_by_faults(&self, tally: &FunctionTally) -> bool {
         let unavailable = [
-            "timeout",
-            "temporarily-unavailable",
-            "node-down",
-            "node-lost",
-            "connection-refused",
-            "connection-reset",
-            "status",
+            ErrorName::Timeout,
+            ErrorName::TemporarilyUnavailable,
+            ErrorName::NodeDown,
+            ErrorName::NodeLost,
+            ErrorName::ConnectionRefused,
+            ErrorName::ConnectionReset,
+            ErrorName::Status,
         ];
 
-        let shows_unavailability = |error: &String| unavailable.contains(&error.as_str());
+        let shows_unavailability = |error| unavailable.contains(error);
         self.any_fault
             && !tally.has_outlasted_faults
             && tally.ok == 0
@@ -313,7 +313,7 @@ impl FunctionTally {
                 error.message(),
                 http_hint(error)
             ),
-            None if self.errors.keys().eq(["timeout"]) => {
+            None if self.errors.keys().eq([&ErrorName::Timeout]) => {
                 format!("The program hangs, or does not respond to {kind}.")
             }
             None => format!("Check that the program handles {kind} and responds to every request."),
@@ -379,10 +379,10 @@ impl FinalTally {
     fn diagnose(&self, node: &str, f: &str) -> Option<(AnomalyKind, String)> {
         let request = format!("{f} request").trim_start().to_owned();
         if let Some(error) = self.unanswered.values().find_map(|op| op.error.as_ref()) {
-            let name = &error.name;
+            let name = error.name.to_string();
             let message = error.message();
             let response = if message.is_empty() {
-                name.clone()
+                name
             } else if error.is_http_status() {
                 message
             } else {

@@ -1,7 +1,7 @@
 //! The `Generator` trait, which produces client operations and interprets the responses.
 
 use checker::EventKind;
-use checker::history::OpError;
+use checker::history::{ErrorName, OpError};
 use protocol::{Body, Expected, Reply, Request, error_by_code};
 use serde_json::{Map, Value};
 use smol_str::SmolStr;
@@ -105,7 +105,7 @@ impl OpOutcome {
     /// Returns the error that is recorded for a malformed response. The journal has the details.
     #[must_use]
     pub fn malformed_error() -> OpError {
-        OpError::new(None, "malformed-reply", "")
+        OpError::new(None, ErrorName::MalformedReply, "")
     }
 
     /// Returns the type of the completion in the history. A malformed response is indeterminate.

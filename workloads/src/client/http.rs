@@ -6,7 +6,7 @@
 use std::fmt::Write as _;
 
 use checker::formatting::truncate;
-use checker::history::{ErrorCause, OpError};
+use checker::history::{ErrorCause, ErrorName, OpError};
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use protocol::Body;
 use serde_json::{Value, json};
@@ -155,7 +155,7 @@ impl Exchange {
             // A server error means that the node is unavailable, even if it is definite.
             Some((ResponseKind::Fail, _)) if error.is_temporary() => true,
             Some((ResponseKind::Fail, _)) => {
-                "refused".clone_into(&mut error.name);
+                error.name = ErrorName::Refused;
                 true
             }
             Some((ResponseKind::Info | ResponseKind::NotYet, _)) => false,
@@ -168,7 +168,7 @@ impl Exchange {
                     .map(|field| (field.path, field.pattern))
                     .collect();
                 error.cause = Some(ErrorCause::HttpResponse { unmatched });
-                "malformed-answer".clone_into(&mut error.name);
+                error.name = ErrorName::MalformedAnswer;
                 false
             }
             None => (400..500).contains(&status) && !TIMEOUT_STATUSES.contains(&status),

@@ -1,6 +1,6 @@
 //! Tells from an operation whether its node is in service.
 
-use checker::history::Operation;
+use checker::history::{ErrorName, Operation};
 use protocol::error_code::{KEY_ALREADY_EXISTS, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED};
 
 /// The errors with which a working server refuses a request.
@@ -13,5 +13,5 @@ pub fn has_server_response(op: &Operation) -> bool {
     let Some(error) = &op.completion.error else {
         return true;
     };
-    error.code.is_some_and(|code| REFUSAL_CODES.contains(&code)) || error.name == "refused"
+    error.code.is_some_and(|code| REFUSAL_CODES.contains(&code)) || error.name == ErrorName::Refused
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::error::Error;
 use std::sync::Arc;
 
-use checker::history::{Operation, ValueTable};
+use checker::history::{ErrorName, Operation, ValueTable};
 use checker::{Guarantee, Level, Settings};
 use protocol::error_code::KEY_DOES_NOT_EXIST;
 use schemars::JsonSchema;
@@ -298,9 +298,10 @@ impl AvailabilityRule {
             return true;
         };
 
-        // `refused` is a match of a `fail` pattern in the workload file, `rejected` is a stale
-        // `vector-kv` put, and `expired` is a lease that was granted too late.
-        if matches!(error.name.as_str(), "refused" | "rejected" | "expired") {
+        if matches!(
+            error.name,
+            ErrorName::Refused | ErrorName::Rejected | ErrorName::Expired
+        ) {
             return op.is_fail();
         }
 

@@ -200,7 +200,7 @@ impl Clients<'_> {
         debug!(
             time_ns = cx.now_ns,
             op,
-            error = error.name,
+            error = %error.name,
             "operation abandoned"
         );
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use results::document::ItemCause;
 use results::outcome::{CommandOutcome, ResultDocument, write_class_file};
 use results::run_dir::DirLock;
 use results::{Exit, GradeDocument, RunDir, render};
@@ -23,7 +24,7 @@ use crate::grade::class::{ClassGrader, ClassRequest, SubmissionPlan, merge};
 use crate::grade::layout::SubmissionLayout;
 use crate::grade::worker::{GivenProgram, GradeTask, given_access, grade_all, submission_access};
 use crate::grade::{GradeTarget, SuiteSource, most_relevant_run, unprepared_grade};
-use crate::prepare::{BuildOptions, PrepareError, PrepareErrorKind, is_project};
+use crate::prepare::{BuildOptions, PrepareError, is_project};
 use crate::program::Program;
 use crate::program::sandbox_policy::{WorkerAccess, is_shared};
 use crate::run::store::{DEFAULT_STORE_DIR, result_dir};
@@ -341,8 +342,10 @@ fn grade_class(
 /// Returns whether an item was not graded because no program, or more than one, was found.
 fn lacks_program(grade: &GradeDocument) -> bool {
     grade.items.iter().any(|item| {
-        item.cause == PrepareErrorKind::NoProgram.as_str()
-            || item.cause == PrepareErrorKind::AmbiguousProgram.as_str()
+        matches!(
+            item.cause,
+            ItemCause::NoProgram | ItemCause::AmbiguousProgram
+        )
     })
 }
 

@@ -141,7 +141,7 @@ fn mismatch_error(first: &Path, second: &Path, subject: &str) -> FatalError {
 /// Returns an ungraded submission with the same items as `example`.
 fn missing_submission(name: String, example: &GradeDocument) -> Submission {
     let items = example.items.iter().map(|item| ItemResult {
-        cause: "not-run".to_owned(),
+        cause: "not-run".into(),
         note: "its shard is missing".to_owned(),
         visibility: item.visibility.clone(),
         ..ItemResult::new(&item.id, &item.title, Verdict::Unknown, item.max_points)

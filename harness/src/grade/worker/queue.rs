@@ -9,7 +9,7 @@ use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 
 use nix::libc::SIGKILL;
-use results::document::{GradeDocument, MACHINE_FAILED, MACHINE_OR_PROGRAM};
+use results::document::{GradeDocument, ItemCause};
 use results::quote::escape_and_truncate_end;
 use results::run_dir::remove_tree;
 use workloads::suite::Suite;
@@ -18,9 +18,6 @@ use super::{GradeNotice, GradeTask, Subject};
 use crate::error::FatalError;
 use crate::grade::{StepOutcome, SuiteSource};
 use crate::workers::{Batch, Executor, MAX_SUMMARY_CHARS, TaskResult, WorkerError, WorkerLimit};
-
-/// The `cause` of an item that used more memory or disk space than a whole worker may.
-const RESOURCE_LIMIT: &str = "resource-limit";
 
 /// Receives the progress and the grades of the tasks, which it knows by their indices.
 pub(crate) trait GradeListener {
@@ -164,18 +161,22 @@ impl<S, P: Subject> GradeTask<S, P> {
 /// Decides who is to blame for the death of a worker.
 fn aborted_by(error: &WorkerError) -> StepOutcome {
     let cause = match error {
-        WorkerError::Io(_) => MACHINE_FAILED,
-        WorkerError::Failed { status, .. } if status.signal() == Some(SIGKILL) => MACHINE_FAILED,
+        WorkerError::Io(_) => ItemCause::MachineFailed,
+        WorkerError::Failed { status, .. } if status.signal() == Some(SIGKILL) => {
+            ItemCause::MachineFailed
+        }
         // A program may have found a way to crash or to hang the harness.
         WorkerError::Failed { .. } | WorkerError::Limit(WorkerLimit::Deadline) => {
-            MACHINE_OR_PROGRAM
+            ItemCause::MachineOrProgram
         }
         // Any process on the machine may be responsible.
-        WorkerError::Limit(WorkerLimit::Headroom) => MACHINE_OR_PROGRAM,
-        WorkerError::Limit(WorkerLimit::Memory(_) | WorkerLimit::Disk(_)) => RESOURCE_LIMIT,
+        WorkerError::Limit(WorkerLimit::Headroom) => ItemCause::MachineOrProgram,
+        WorkerError::Limit(WorkerLimit::Memory(_) | WorkerLimit::Disk(_)) => {
+            ItemCause::ResourceLimit
+        }
     };
     StepOutcome::Aborted {
-        cause: cause.to_owned(),
+        cause,
         note: escape_and_truncate_end(&error.to_string(), MAX_SUMMARY_CHARS),
     }
 }
@@ -183,6 +184,6 @@ fn aborted_by(error: &WorkerError) -> StepOutcome {
 fn is_worth_retrying(outcome: &StepOutcome) -> bool {
     match outcome {
         StepOutcome::Finished(result) => result.is_worth_retrying(),
-        StepOutcome::Aborted { cause, .. } => cause != RESOURCE_LIMIT,
+        StepOutcome::Aborted { cause, .. } => cause.is_worth_retrying(),
     }
 }

@@ -120,7 +120,7 @@ pub(in crate::render) fn group_by_cause(grade: &GradeDocument) -> Vec<ItemGroup<
 
 /// Returns whether two items failed for the same known reason.
 fn have_same_cause(first: &ItemResult, second: &ItemResult) -> bool {
-    !first.cause.is_empty()
+    !first.cause.is_none()
         && first.cause == second.cause
         && (first.program == second.program || first.note == second.note)
 }

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use checker::history::OpError;
+use checker::history::{ErrorName, OpError};
 use checker::models::VectorClock;
 use protocol::error_code::KEY_DOES_NOT_EXIST;
 use protocol::{Expected, Reply, Request};
@@ -381,7 +381,7 @@ impl Generator for VectorKvGenerator {
                     .get("text")
                     .and_then(Value::as_str)
                     .unwrap_or_default();
-                let error = OpError::new(Some(code), "rejected", text);
+                let error = OpError::new(Some(code), ErrorName::Rejected, text);
                 self.on_op_error(process, op, &error);
                 OpOutcome::Fail(error)
             }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::formatting::format_list;
-use checker::history::{OpError, Operation};
+use checker::history::{ErrorName, OpError, Operation};
 use protocol::error_code::NOT_SUPPORTED;
 use serde_json::Value;
 
@@ -54,7 +54,7 @@ struct Tally {
 fn is_uncertain(error: &OpError) -> bool {
     match error.code {
         Some(code) => protocol::error_by_code(code).is_none_or(|definition| !definition.definite),
-        None => error.name == "timeout",
+        None => error.name == ErrorName::Timeout,
     }
 }
 
@@ -67,7 +67,7 @@ fn unexpected_error(op: &Operation) -> Option<String> {
     let error = op.completion.error.as_ref()?;
     let message = error.message();
     if message.is_empty() {
-        Some(error.name.clone())
+        Some(error.name.to_string())
     } else {
         Some(message)
     }

@@ -11,7 +11,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use checker::history::Operation;
+use checker::history::{ErrorName, Operation};
 use checker::report::{Anomaly, AnomalyCollector, CheckCategory, CheckResult, Evidence};
 use protocol::error_code::TXN_CONFLICT;
 
@@ -60,8 +60,8 @@ pub(super) fn new_monitor(workload: &Workload, options: &RunOptions) -> Option<B
     }
 }
 
-fn error_name(op: &Operation) -> Option<&str> {
-    op.completion.error.as_ref().map(|error| &*error.name)
+fn error_name(op: &Operation) -> Option<&ErrorName> {
+    op.completion.error.as_ref().map(|error| &error.name)
 }
 
 /// Checks the workload's availability rule. Takes `O(log n)` time per operation and `O(n)` memory,
@@ -97,8 +97,8 @@ impl PerKindMonitor {
         // The `crash` and `protocol` checks report lost nodes and malformed replies. An interrupted
         // request is not the node's fault.
         let is_reported_elsewhere = match error_name(op) {
-            Some("node-down" | "node-lost" | "interrupted") => true,
-            Some("malformed-reply") => !self.is_lenient,
+            Some(ErrorName::NodeDown | ErrorName::NodeLost | ErrorName::Interrupted) => true,
+            Some(ErrorName::MalformedReply) => !self.is_lenient,
             _ => false,
         };
 
@@ -138,7 +138,9 @@ impl PerKindMonitor {
                 let tally = self.without_faults.entry(kind.clone()).or_default();
                 tally.record(op, is_completed);
             }
-            FaultState::Faulty if self.rule.under_faults && error_name(op) == Some("timeout") => {
+            FaultState::Faulty
+                if self.rule.under_faults && error_name(op) == Some(&ErrorName::Timeout) =>
+            {
                 self.blocked.record(op, false);
             }
             FaultState::Faulty => {}
@@ -279,7 +281,7 @@ impl Monitor for OverallMonitor {
     }
 
     fn on_complete(&mut self, op: &Operation) {
-        if error_name(op) == Some("interrupted") {
+        if error_name(op) == Some(&ErrorName::Interrupted) {
             self.is_interrupted = true;
             return;
         }

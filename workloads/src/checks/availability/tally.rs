@@ -36,7 +36,7 @@ impl RequestTally {
 
         let (count, _) = self
             .errors
-            .entry(error.name.clone())
+            .entry(error.name.to_string())
             .or_insert_with(|| (0, error.clone()));
         *count += 1;
         let is_earlier = |first: &Operation| op.invocation.index < first.invocation.index;
@@ -116,7 +116,7 @@ impl RequestTally {
                 request.f,
                 request.node,
                 request.time_ns as f64 / 1e9,
-                error.map_or("", |error| &error.name),
+                error.map_or("", |error| error.name.as_ref()),
             );
             anomaly = anomaly.with_op(first);
         }
@@ -132,7 +132,7 @@ fn describe_error(error: &OpError) -> String {
         Some(code) if text.is_empty() => format!("error {code} ({name})"),
         Some(_) if error.is_http_status() => text,
         Some(code) => format!("error {code} ({name}) {text:?}"),
-        None if text.is_empty() => name.clone(),
+        None if text.is_empty() => name.to_string(),
         None => format!("{name} ({text})"),
     }
 }

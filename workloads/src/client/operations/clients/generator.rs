@@ -1,6 +1,6 @@
 //! The implementation of [`Generator`] for declarative operations.
 
-use checker::history::OpError;
+use checker::history::{ErrorName, OpError};
 use protocol::{Body, Expected, Reply, Request};
 use serde_json::Value;
 
@@ -16,7 +16,7 @@ use crate::syntax::pattern::{OwnedBindings, Pattern, to_plain_string};
 fn refusal(reply: &Reply) -> OpError {
     OpError {
         code: reply.error_code(),
-        name: "refused".to_owned(),
+        name: ErrorName::Refused,
         text: reply.get("text").map(to_plain_string).unwrap_or_default(),
         cause: None,
     }

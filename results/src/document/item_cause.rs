@@ -1,0 +1,55 @@
+//! The reasons for which an item of a suite does not pass.
+
+use serde::{Deserialize, Serialize};
+use strum::{AsRefStr, EnumString};
+
+/// The reason why an item did not pass. A document has it as a string, such as `machine-failed`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, AsRefStr, EnumString)]
+#[serde(from = "String", into = "String")]
+#[strum(serialize_all = "kebab-case")]
+pub enum ItemCause {
+    /// The item has passed, or its note has the only explanation.
+    #[default]
+    #[strum(serialize = "")]
+    None,
+    /// The item could not be decided because of the machine.
+    MachineFailed,
+    /// Either the machine or the program is to blame, as with a missing library or the wall-clock
+    /// limit.
+    MachineOrProgram,
+    /// The item used more memory or disk space than a whole worker may.
+    ResourceLimit,
+    /// The submission has programs for other items, but none for this one.
+    NotAttempted,
+    /// The submission has no program at all.
+    NoProgram,
+    /// Several files could be the entry point.
+    AmbiguousProgram,
+    /// A label that only groups equal failures, such as the location of a crash.
+    #[strum(default, transparent)]
+    Other(String),
+}
+
+impl From<String> for ItemCause {
+    fn from(text: String) -> Self {
+        text.as_str().into()
+    }
+}
+
+impl From<ItemCause> for String {
+    fn from(value: ItemCause) -> Self {
+        value.as_ref().to_owned()
+    }
+}
+
+impl ItemCause {
+    /// Returns whether another attempt may succeed.
+    #[must_use]
+    pub fn is_worth_retrying(&self) -> bool {
+        matches!(self, Self::MachineFailed | Self::MachineOrProgram)
+    }
+
+    pub(crate) fn is_none(&self) -> bool {
+        *self == Self::None
+    }
+}
