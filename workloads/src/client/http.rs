@@ -30,28 +30,39 @@ const CRASH_ERROR: i64 = 13;
 /// Maximum length of the body in an error text.
 const MAX_EXCERPT_CHARS: usize = 60;
 
-/// Serializes a request as HTTP/1.1 with `Connection: close`. Adds a `Content-Type` that fits the
-/// body, unless the request has one.
+/// Serializes a request as HTTP/1.1 with `Connection: close`. Adds `Host`, and a `Content-Type`
+/// that fits the body, unless the request has them. Always replaces the headers for framing.
 #[must_use]
 pub fn encode_request(request: &Body, host: &str) -> String {
+    const FRAMING_HEADERS: [&str; 3] = ["connection", "content-length", "transfer-encoding"];
+
     let field = |name: &str| request.get(name).map(to_plain_string).unwrap_or_default();
     let method = field("method");
     let path = field("path");
     let body = field("body");
+    let headers = || {
+        request
+            .get("headers")
+            .and_then(Value::as_object)
+            .into_iter()
+            .flatten()
+    };
+    let has_header = |wanted| headers().any(|(name, _)| name.eq_ignore_ascii_case(wanted));
 
     let target = utf8_percent_encode(&path, UNSAFE_IN_PATH);
-    let mut text = format!("{method} {target} HTTP/1.1\r\nHost: {host}\r\n");
-    let mut has_content_type = false;
-    if let Some(Value::Object(headers)) = request.get("headers") {
-        for (name, value) in headers {
-            has_content_type |= name.eq_ignore_ascii_case("content-type");
+    let mut text = format!("{method} {target} HTTP/1.1\r\n");
+    if !has_header("host") {
+        // Writing to a `String` cannot fail.
+        let _ = write!(text, "Host: {host}\r\n");
+    }
+    for (name, value) in headers() {
+        if !FRAMING_HEADERS.contains(&name.to_ascii_lowercase().as_str()) {
             let value = to_plain_string(value).replace(['\r', '\n'], " ");
-            // Writing to a `String` cannot fail.
             let _ = write!(text, "{name}: {value}\r\n");
         }
     }
 
-    if !has_content_type {
+    if !has_header("content-type") {
         text += match body.trim_start().chars().next() {
             None => "",
             Some('{' | '[' | '"') => "Content-Type: application/json\r\n",
