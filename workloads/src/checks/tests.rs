@@ -163,7 +163,7 @@ fn run_without_acknowledgements_fails() {
     let progress = find_check(&report, "progress");
     assert_eq!(progress.anomalies[0].kind, AnomalyKind::NoAnswer);
     assert!(
-        progress.summary.contains("2 sent: 1 node-down, 1 timeout"),
+        progress.summary.contains("2 sent: 1 timeout, 1 node-down"),
         "{}",
         progress.summary
     );
@@ -320,7 +320,7 @@ fn events_with_failure(mut history: TestHistory, error: &str) -> Vec<Event> {
     if let Some(Event::Complete(last)) = run.last_mut() {
         last.completion.error = Some(checker::history::OpError {
             code: None,
-            name: error.to_owned(),
+            name: error.into(),
             text: String::new(),
             cause: None,
         });

@@ -86,7 +86,7 @@ fn operation(n: u64, kind: &str, code: Option<i64>) -> Operation {
         code: (code != TIMEOUT).then_some(code),
         name: protocol::error_by_code(code)
             .map_or("timeout", |def| def.name)
-            .to_owned(),
+            .into(),
         text: String::new(),
         cause: None,
     });

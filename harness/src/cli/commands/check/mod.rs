@@ -19,6 +19,7 @@ use checker::report::{Report, UnsupportedOp, to_dot};
 use checker::{Guarantee, Level, Verdict};
 use results::Exit;
 use results::document::CheckDocument;
+use results::quote::shell_quote;
 use results::run_dir::{PLAN_FILE, VERDICT_FILE};
 use serde_json::json;
 
@@ -46,8 +47,25 @@ pub(crate) fn run(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError>
     if args.model.is_none() && args.file.is_dir() && is_run {
         check_run(args, output)
     } else {
-        check_file(args, output)
+        check_file(args, output).map_err(|error| suggest_run_dir(error, &args.file))
     }
+}
+
+/// Adds a hint if a model cannot read the history of a run. Not every workload has such a model.
+fn suggest_run_dir(error: FatalError, file: &Path) -> FatalError {
+    let dir = match file.parent() {
+        _ if file.is_dir() => file,
+        Some(dir) if !dir.as_os_str().is_empty() => dir,
+        _ => Path::new("."),
+    };
+    if error.exit != Exit::BadData || !dir.join(VERDICT_FILE).exists() {
+        return error;
+    }
+
+    let dir = shell_quote(&dir.to_string_lossy());
+    error.with_hint(&format!(
+        "This history belongs to a run. To use the checks of its workload: splitbrain check {dir}"
+    ))
 }
 
 /// Rechecks a run directory with the checks of its workload.
