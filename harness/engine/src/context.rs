@@ -59,7 +59,11 @@ pub(super) struct Context<'a> {
 }
 
 impl<'a> Context<'a> {
-    pub(super) fn new(plan: &'a Plan, scenario: &'a Scenario, launcher: ModelLauncher) -> Self {
+    pub(super) fn new(
+        plan: &'a Plan,
+        scenario: &'a Scenario,
+        launcher: &'a dyn ModelLauncher,
+    ) -> Self {
         let names = plan.layout.endpoint_names().into_iter().chain([PROBE_NAME]);
         Self {
             plan,

@@ -56,13 +56,13 @@ impl Task for CalibrationTask {
             clock,
             needs_profile,
         } = self;
-        let result = executor.block_on(async |stop| {
+        let result = executor.block_on(async |stop, settings| {
             if needs_profile {
-                run::profile(&program, &options, stop)
+                run::profile(&program, &options, stop, settings)
                     .await
                     .map(Measurement::Profile)
             } else {
-                run::calibrate(&program, &options, clock, stop)
+                run::calibrate(&program, &options, clock, stop, settings)
                     .await
                     .map(Measurement::Timing)
             }

@@ -10,8 +10,8 @@ use workloads::resolve_scenario;
 
 use crate::prepare::scenario::add_scenario;
 use crate::prepare::{add_given_program, custom_model};
-use crate::program::Program;
 use crate::program::fingerprint::Fingerprint;
+use crate::program::{Program, Settings};
 use crate::run::store::now;
 use crate::supervisor::ClockMode;
 use crate::workers::LimitFlags;
@@ -107,9 +107,14 @@ impl CampaignPlan {
 
     /// Returns the fingerprint of everything that the results depend on, so that those of different
     /// programs are never mixed. `programs` has the unbuilt program of each cell.
-    pub(crate) fn fingerprint(&self, programs: &[Program], limits: &LimitFlags) -> Fingerprint {
+    pub(crate) fn fingerprint(
+        &self,
+        programs: &[Program],
+        limits: &LimitFlags,
+        settings: &Settings,
+    ) -> Fingerprint {
         let campaign = &self.campaign;
-        let mut fingerprint = Fingerprint::portable();
+        let mut fingerprint = Fingerprint::portable(settings);
         fingerprint.add_value(&(
             &campaign.name,
             campaign.seed,
@@ -119,12 +124,12 @@ impl CampaignPlan {
             limits,
         ));
         fingerprint.add_environment();
-        custom_model::add_approved(&mut fingerprint);
+        custom_model::add_approved(&mut fingerprint, settings);
 
         for cell in &campaign.cells {
             // A workload has the absolute path of its model, which differs between clones.
             let mut key = cell.identity_key();
-            for (index, path) in custom_model::approved_paths().iter().enumerate() {
+            for (index, path) in settings.sources.models().iter().enumerate() {
                 key = key.replace(path, &index.to_string());
             }
             fingerprint.add_value(&(key, &cell.program, cell.planned_runs));
@@ -137,8 +142,8 @@ impl CampaignPlan {
                 known_pairs.insert((&spec.bin, &spec.args, &spec.dir, &cell.options.workload));
             if is_new {
                 let scenario = resolve_scenario(&cell.options).expect("the campaign has loaded it");
-                add_given_program(&mut fingerprint, program, &scenario.name);
-                add_scenario(&mut fingerprint, scenario);
+                add_given_program(&mut fingerprint, program, &scenario.name, settings);
+                add_scenario(&mut fingerprint, scenario, settings);
             }
         }
         fingerprint

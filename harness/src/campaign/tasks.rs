@@ -74,11 +74,18 @@ impl Task for RunTask {
 
         if run.verdict == Verdict::Valid {
             let mode = ExecutionMode::from(run.time_mode);
-            run.replay = test_command(&self.program, self.seed, &self.options, mode, &dir);
+            run.replay = test_command(
+                &self.program,
+                self.seed,
+                &self.options,
+                mode,
+                &dir,
+                &executor.settings,
+            );
             keep_only_verdict(&dir, &run)?;
         } else if !self.must_fail {
             // Best effort: `splitbrain report` can regenerate the HTML report.
-            let _ = save_html(&CommandOutcome::from_run(&run));
+            let _ = save_html(&CommandOutcome::from_run(&run), &executor.settings);
         }
 
         executor.check_signal()?;
@@ -120,7 +127,9 @@ impl RunTask {
             location: RunLocation::Exact(dir.to_owned()),
             verify: false,
         };
-        Ok(executor.block_on(async |stop| run::run(&request, &mut |_| {}, stop).await)?)
+        Ok(executor.block_on(async |stop, settings| {
+            run::run(&request, &mut |_| {}, stop, settings).await
+        })?)
     }
 }
 

@@ -30,6 +30,7 @@ use results::Exit;
 
 use crate::error::{FatalError, catch_internal};
 use crate::os::terminal;
+use crate::program::Settings;
 use crate::program::fingerprint::record_output;
 use args::{Cli, Command};
 
@@ -68,8 +69,8 @@ fn record_seed_notation(matches: &ArgMatches) {
     }
 }
 
-/// Sets up the sandbox, if the command runs programs.
-fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), FatalError> {
+/// Decides about the sandbox of the programs that a command starts.
+fn init_sandbox(command: &Command, output: &output::Output) -> Result<Settings, FatalError> {
     let (limits, out) = match command {
         Command::Test(args) => (&args.program.limits, &args.program.out),
         Command::Grade(args) if args.merge.is_empty() => (&args.program.limits, &args.program.out),
@@ -79,7 +80,23 @@ fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), FatalE
         Command::Debug(args) => (&args.limits, &None),
         Command::Blame(args) => (&args.limits, &None),
         Command::Campaign(args) if args.merge.is_empty() => (&args.limits, &args.out),
-        _ => return Ok(()),
+        // These start at most the user's own custom model. `log` sets up a sandbox if it replays.
+        Command::Campaign(_)
+        | Command::Check(_)
+        | Command::Doctor
+        | Command::Explain { .. }
+        | Command::Generate(_)
+        | Command::Grade(_)
+        | Command::List { .. }
+        | Command::Log(_)
+        | Command::New { .. }
+        | Command::Prune(_)
+        | Command::Report(_)
+        | Command::Serve(_) => return Ok(Settings::unsandboxed()),
+        // A node is already in a sandbox, and a worker gets the settings of its parent.
+        Command::Node { .. } | Command::Variant(_) | Command::Worker(_) => {
+            return Ok(Settings::unsandboxed());
+        }
     };
 
     // `grade` puts this error into its reports.
@@ -87,7 +104,7 @@ fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), FatalE
         crate::program::require_utf8_dirs(out.as_slice())
             .map_err(|error| FatalError::new(Exit::Config, error.to_string()))?;
     }
-    limits.init_sandbox(out.as_slice())?;
+    let settings = limits.init_sandbox(out.as_slice())?;
 
     // The report of a campaign or of `grade --all` covers many runs, possibly from several
     // machines, so print this machine's sandbox status up front.
@@ -97,10 +114,10 @@ fn init_sandbox(command: &Command, output: &output::Output) -> Result<(), FatalE
         _ => false,
     };
     if has_many_runs {
-        let sandbox = crate::program::sandbox_policy::current_sandbox_info(false);
+        let sandbox = crate::program::sandbox_policy::current_sandbox_info(false, &settings);
         output.info(&format!("Sandbox: {sandbox}"));
     }
-    Ok(())
+    Ok(settings)
 }
 
 /// Keeps the files to which a command writes its results from counting as inputs.
@@ -127,31 +144,31 @@ fn record_outputs(command: &Command) {
 fn run(cli: &Cli) -> Result<Exit, FatalError> {
     let output = output::Output::new(cli.quiet, cli.verbose);
     record_outputs(&cli.command);
-    init_sandbox(&cli.command, &output)?;
+    let settings = &init_sandbox(&cli.command, &output)?;
     match &cli.command {
-        Command::Test(args) => commands::test::run(args, &output),
-        Command::Grade(args) => commands::grade::run(args, &output),
-        Command::CheckSuite(args) => commands::check_suite::run(args, &output),
+        Command::Test(args) => commands::test::run(args, &output, settings),
+        Command::Grade(args) => commands::grade::run(args, &output, settings),
+        Command::CheckSuite(args) => commands::check_suite::run(args, &output, settings),
         Command::Variant(args) => commands::check_suite::run_variant(args),
-        Command::Check(args) => commands::check::run(args, &output),
-        Command::Replay(args) => commands::replay::run(args, &output),
-        Command::Log(args) => commands::log::run(args, &output),
-        Command::Debug(args) => commands::debug::run(args, &output),
-        Command::Shrink(args) => commands::shrink::run(args, &output),
-        Command::Blame(args) => commands::blame::run(args, &output),
-        Command::Campaign(args) => commands::campaign::run(args, &output),
-        Command::Report(args) => commands::report::run(args, &output),
-        Command::Serve(args) => commands::serve::run(args, &output),
+        Command::Check(args) => commands::check::run(args, &output, settings),
+        Command::Replay(args) => commands::replay::run(args, &output, settings),
+        Command::Log(args) => commands::log::run(args, &output, settings),
+        Command::Debug(args) => commands::debug::run(args, &output, settings),
+        Command::Shrink(args) => commands::shrink::run(args, &output, settings),
+        Command::Blame(args) => commands::blame::run(args, &output, settings),
+        Command::Campaign(args) => commands::campaign::run(args, &output, settings),
+        Command::Report(args) => commands::report::run(args, &output, settings),
+        Command::Serve(args) => commands::serve::run(args, &output, settings),
         Command::Prune(args) => store::prune(args, &output),
         Command::Worker(args) => commands::worker::run(args, &output),
-        Command::List { what, filters } => commands::list::run(*what, filters, &output),
-        Command::Explain { name, file } => commands::explain::run(name, *file, &output),
+        Command::List { what, filters } => commands::list::run(*what, filters, &output, settings),
+        Command::Explain { name, file } => commands::explain::run(name, *file, &output, settings),
         Command::Node { name, bug } => commands::node::run(name, bug.as_deref()),
         Command::New {
             language,
             workload,
             dir,
-        } => commands::new::run(language, workload, dir.as_deref(), &output),
+        } => commands::new::run(language, workload, dir.as_deref(), &output, settings),
         Command::Doctor => commands::doctor::run(&output),
         Command::Generate(kind) => commands::generate::run(*kind, Cli::command()),
     }

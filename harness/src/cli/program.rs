@@ -8,15 +8,19 @@ use sandbox::lookup;
 
 use super::FatalError;
 use crate::prepare::{BuildOptions, PrepareErrorKind, prepare_program};
-use crate::program::{Program, find_in_path};
+use crate::program::{Program, Settings, find_in_own_path};
 use crate::workers::build_runtime;
 
 /// Returns a program that can be started, given an executable, a source file, a project directory
 /// or an archive. `exercise` is the name of the workload. Must be called outside a Tokio runtime.
-pub(crate) fn prepare(given: Program, exercise: &str) -> Result<Program, FatalError> {
+pub(crate) fn prepare(
+    given: Program,
+    exercise: &str,
+    settings: &Settings,
+) -> Result<Program, FatalError> {
     let name = given.bin.display().to_string();
     let options = BuildOptions::default();
-    let result = build_runtime()?.block_on(prepare_program(given, exercise, &options));
+    let result = build_runtime()?.block_on(prepare_program(given, exercise, &options, settings));
     lookup::check()?;
 
     result.map_err(|error| {
@@ -42,7 +46,7 @@ pub(crate) fn bin_parser() -> impl TypedValueParser<Value = PathBuf> {
 pub(crate) fn refuse_ambiguous_name(bin: &Path, dir: &Path) -> Result<(), FatalError> {
     if Program::new(bin, &[]).is_bare_name()
         && let Some(local) = lookup::canonicalize(dir.join(bin))
-        && let Some(installed) = find_in_path(bin, dir)
+        && let Some(installed) = find_in_own_path(bin, dir)
         && lookup::canonicalize(&installed) != Some(local)
     {
         return Err(FatalError::usage(format!(

@@ -11,10 +11,9 @@ use workloads::{Scenario, scenario_by_name, scenario_of, workload_names};
 
 use super::{FatalError, names, shipped_files, workload};
 use crate::prepare::scenario::check_packages;
-use crate::program::Program;
+use crate::program::settings::Fact;
+use crate::program::{Program, Settings};
 use crate::run::RunError;
-use crate::workers::inputs;
-use crate::workers::inputs::Fact;
 
 /// Loads a built-in scenario or workload by name, or a scenario or workload file relative to
 /// `base`.
@@ -22,8 +21,9 @@ pub(crate) fn load(
     loader: &FileLoader,
     base: &Path,
     name: &str,
+    settings: &Settings,
 ) -> Result<Arc<Scenario>, FatalError> {
-    load_with_files(loader, base, name, false)
+    load_with_files(loader, base, name, false, settings)
 }
 
 /// Like [`load`], for an item of a suite. Its checking scripts are kept apart from the project.
@@ -31,8 +31,9 @@ pub(crate) fn load_for_suite(
     loader: &FileLoader,
     base: &Path,
     name: &str,
+    settings: &Settings,
 ) -> Result<Arc<Scenario>, FatalError> {
-    load_with_files(loader, base, name, true)
+    load_with_files(loader, base, name, true, settings)
 }
 
 fn load_with_files(
@@ -40,6 +41,7 @@ fn load_with_files(
     base: &Path,
     name: &str,
     is_in_suite: bool,
+    settings: &Settings,
 ) -> Result<Arc<Scenario>, FatalError> {
     let path = base.join(name);
     let is_path = name.ends_with(".toml") || name.contains('/');
@@ -47,7 +49,7 @@ fn load_with_files(
         return Ok(Arc::clone(scenario));
     }
 
-    if !is_path && !inputs::is_file(&path) {
+    if !is_path && !settings.sources.is_file(&path) {
         let known = BUILT_IN
             .iter()
             .map(|scenario| scenario.name)
@@ -55,21 +57,25 @@ fn load_with_files(
         return Err(names::not_found_error(name, "scenario", known));
     }
 
-    let text = inputs::read_to_string(&path)
+    let text = settings
+        .sources
+        .read_to_string(&path)
         .map_err(|error| FatalError::new(Exit::NoInput, format!("{name}: {error}")))?;
     if !is_scenario_file(&text) && workloads::loader::is_workload_file(&text) {
-        return Ok(scenario_of(&workload::find(loader, base, name)?));
+        return Ok(scenario_of(&workload::find(loader, base, name, settings)?));
     }
 
     let dir = path.with_file_name("");
-    let find = |name: &str| workload::find(loader, &dir, name).map_err(Box::from);
+    let find = |name: &str| workload::find(loader, &dir, name, settings).map_err(Box::from);
     let invalid = |errors| FatalError::invalid_file("scenario", name, &errors);
-    let complete_text = inputs::remember(&path, Fact::SelfContainedText, || {
-        let scenario = loader
-            .load_scenario_with(name, &text, &find)
-            .map_err(invalid)?;
-        shipped_files::embed(&scenario, &dir, is_in_suite)
-    })?;
+    let complete_text = settings
+        .sources
+        .remember(&path, Fact::SelfContainedText, || {
+            let scenario = loader
+                .load_scenario_with(name, &text, &find)
+                .map_err(invalid)?;
+            shipped_files::embed(&scenario, &dir, is_in_suite, settings)
+        })?;
     loader.load_scenario(name, &complete_text).map_err(invalid)
 }
 
@@ -90,11 +96,15 @@ pub(crate) fn for_command(command: &[String]) -> Result<Arc<Scenario>, FatalErro
 }
 
 /// Like [`load`], for the argument of `-w`, which prefers a workload to a scenario of that name.
-pub(crate) fn load_workload(base: &Path, name: &str) -> Result<Arc<Scenario>, FatalError> {
+pub(crate) fn load_workload(
+    base: &Path,
+    name: &str,
+    settings: &Settings,
+) -> Result<Arc<Scenario>, FatalError> {
     match workloads::workload_by_name(name) {
         Ok(workload) => Ok(scenario_of(workload)),
         Err(_) if built_in(name).is_some() || name.ends_with(".toml") => {
-            load(&FileLoader::default(), base, name)
+            load(&FileLoader::default(), base, name, settings)
         }
         Err(error) => Err(names::wrong_kind_error(name, "workload").unwrap_or(error.into())),
     }
@@ -107,6 +117,7 @@ pub(crate) fn select_programs(
     base: &Path,
     program: Option<Program>,
     mut dir: Option<PathBuf>,
+    settings: &Settings,
 ) -> Result<Program, FatalError> {
     let name = &scenario.options.workload;
     if program.is_some() {
@@ -127,7 +138,7 @@ pub(crate) fn select_programs(
             FatalError::usage(error).with_hint("Use --bin PATH to specify the node program.")
         );
     }
-    check_packages(scenario).map_err(|error| RunError::Install(error.into()))?;
+    check_packages(scenario, settings).map_err(|error| RunError::Install(error.into()))?;
 
     if dir.is_none() && scenario.needs_project(program.is_some()) {
         let scenario_file = Path::new(".").join(base).join(name);

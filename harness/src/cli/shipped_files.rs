@@ -11,8 +11,8 @@ use walkdir::WalkDir;
 use workloads::Scenario;
 
 use super::FatalError;
+use crate::program::Settings;
 use crate::program::files::classify_walked;
-use crate::workers::inputs;
 
 /// Maximum total size of the files of one scenario. Every run stores them.
 const MAX_BYTES: u64 = 1 << 20;
@@ -24,6 +24,7 @@ pub(super) fn embed(
     scenario: &Scenario,
     dir: &Path,
     is_in_suite: bool,
+    settings: &Settings,
 ) -> Result<String, FatalError> {
     let text = scenario.text.as_deref().unwrap_or_default();
     let original: Table = text.parse().expect("the scenario has been parsed");
@@ -66,7 +67,7 @@ pub(super) fn embed(
 
     let mut remaining_bytes = MAX_BYTES;
     for name in names {
-        let files = read_tree(dir, &name, &mut remaining_bytes).map_err(|error| {
+        let files = read_tree(dir, &name, &mut remaining_bytes, settings).map_err(|error| {
             let message = format!(
                 "{}: cannot ship {name} (`files`): {error}",
                 scenario.options.workload
@@ -86,7 +87,12 @@ pub(super) fn embed(
 }
 
 /// Returns the text of each file at or below `dir/name`, by its path relative to `dir`.
-fn read_tree(dir: &Path, name: &str, remaining_bytes: &mut u64) -> io::Result<Table> {
+fn read_tree(
+    dir: &Path,
+    name: &str,
+    remaining_bytes: &mut u64,
+    settings: &Settings,
+) -> io::Result<Table> {
     let unsuitable = || {
         let limit_mib = MAX_BYTES >> 20;
         io::Error::other(format!(
@@ -113,7 +119,7 @@ fn read_tree(dir: &Path, name: &str, remaining_bytes: &mut u64) -> io::Result<Ta
         *remaining_bytes = remaining_bytes
             .checked_sub(entry.metadata()?.len())
             .ok_or_else(unsuitable)?;
-        let text = match inputs::read_to_string(entry.path()) {
+        let text = match settings.sources.read_to_string(entry.path()) {
             Err(error) if error.kind() == io::ErrorKind::InvalidData => return Err(unsuitable()),
             result => result?,
         };

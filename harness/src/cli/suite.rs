@@ -14,11 +14,10 @@ use workloads::{loader, workload_by_name, workload_names};
 use super::flags::strictness::Strictness;
 use super::{FatalError, scenario, workload};
 use crate::grade::{GradeRequest, GradeTarget, SuiteSource};
-use crate::program::Program;
+use crate::program::settings::Fact;
+use crate::program::{Program, Settings};
 use crate::run::{ExecutionMode, grade_command};
 use crate::supervisor::ClockMode;
-use crate::workers::inputs;
-use crate::workers::inputs::Fact;
 
 /// Maximum nesting depth of suites.
 const MAX_DEPTH: usize = 4;
@@ -33,7 +32,7 @@ pub(crate) fn names() -> impl Iterator<Item = &'static str> {
 /// Loads a built-in suite by name, or a suite file by path.
 ///
 /// Also accepts a workload name or a workload file, and derives a suite from the workload's checks.
-pub(crate) fn load(name: &str) -> Result<Suite, FatalError> {
+pub(crate) fn load(name: &str, settings: &Settings) -> Result<Suite, FatalError> {
     let invalid_file = |errors| FatalError::invalid_file("suite", name, &errors);
     if let Some(suite) = built_in(name) {
         return suite.parse().map_err(invalid_file);
@@ -43,24 +42,27 @@ pub(crate) fn load(name: &str) -> Result<Suite, FatalError> {
     }
 
     let path = Path::new(name);
-    if !is_path(name) && !inputs::is_file(path) {
+    if !is_path(name) && !settings.sources.is_file(path) {
         return Err(super::names::not_found_error(name, "suite", names()));
     }
 
-    let text = inputs::read_to_string(path)
+    let text = settings
+        .sources
+        .read_to_string(path)
         .map_err(|error| FatalError::new(Exit::NoInput, format!("{name}: {error}")))?;
 
     let files = FileLoader::default();
     if loader::is_workload_file(&text) {
-        let workload = workload::find(&files, Path::new(""), name)?;
+        let workload = workload::find(&files, Path::new(""), name, settings)?;
         return Ok(Suite::from_workload(&workload));
     }
 
     let base = path.parent().unwrap_or(Path::new(""));
-    let find = |name: &str| scenario::load_for_suite(&files, base, name).map_err(Box::from);
+    let find =
+        |name: &str| scenario::load_for_suite(&files, base, name, settings).map_err(Box::from);
     let mut suite = Suite::parse(&text, &find).map_err(invalid_file)?;
     for item in &mut suite.items {
-        resolve_paths(&mut item.kind, base)?;
+        resolve_paths(&mut item.kind, base, settings)?;
     }
     Ok(suite)
 }
@@ -70,18 +72,18 @@ fn is_path(name: &str) -> bool {
 }
 
 /// Resolves the relative paths in an item against `base`, the directory of the suite file.
-fn resolve_paths(kind: &mut ItemKind, base: &Path) -> Result<(), FatalError> {
+fn resolve_paths(kind: &mut ItemKind, base: &Path, settings: &Settings) -> Result<(), FatalError> {
     match kind {
         ItemKind::Suite(name) => {
             let path = base.join(&name);
-            if is_path(name) || (!is_built_in(name) && inputs::is_file(&path)) {
+            if is_path(name) || (!is_built_in(name) && settings.sources.is_file(&path)) {
                 *name = path.to_string_lossy().into_owned();
             }
         }
         ItemKind::Run(_) => {}
         ItemKind::Transcript(case) => {
             for peer in case.peers.values_mut() {
-                *peer = locate_peer(peer, base)?;
+                *peer = locate_peer(peer, base, settings)?;
             }
         }
     }
@@ -93,10 +95,10 @@ fn is_built_in(name: &str) -> bool {
 }
 
 /// Returns the canonical path of a transcript's peer program.
-fn locate_peer(peer: &Path, base: &Path) -> Result<PathBuf, FatalError> {
+fn locate_peer(peer: &Path, base: &Path, settings: &Settings) -> Result<PathBuf, FatalError> {
     let path = base.join(peer);
     let locate = || path.canonicalize().map(|real| real.display().to_string());
-    match inputs::remember(&path, Fact::Location, locate) {
+    match settings.sources.remember(&path, Fact::Location, locate) {
         Ok(location) => Ok(location.into()),
         Err(error) => {
             let message = format!("cannot find the peer program {}: {error}", peer.display());
@@ -151,17 +153,22 @@ impl SuiteSource for SuiteSelection {
         &self.name
     }
 
-    fn load(&self) -> Result<Suite, FatalError> {
-        select_items(load(&self.name)?, &self.items)
+    fn load(&self, settings: &Settings) -> Result<Suite, FatalError> {
+        select_items(load(&self.name, settings)?, &self.items)
     }
 
-    fn request(&self, suite: &Suite, target: &GradeTarget) -> Result<GradeRequest, FatalError> {
-        let mut request = target.build_request(suite.clone())?;
+    fn request(
+        &self,
+        suite: &Suite,
+        target: &GradeTarget,
+        settings: &Settings,
+    ) -> Result<GradeRequest, FatalError> {
+        let mut request = target.build_request(suite.clone(), settings)?;
         apply_strictness(&self.strictness, &mut request)?;
         Ok(request)
     }
 
-    fn command(&self, target: &GradeTarget) -> String {
+    fn command(&self, target: &GradeTarget, settings: &Settings) -> String {
         let mode = if target.clock == ClockMode::Real {
             ExecutionMode::RealTime
         } else if target.verify {
@@ -177,6 +184,7 @@ impl SuiteSource for SuiteSelection {
             &self.name,
             &self.items,
             &flags,
+            settings,
         )
     }
 }
@@ -185,14 +193,23 @@ impl GradeTarget {
     /// Builds the request for grading `suite`. The caller must set its `dir` and `replay` fields.
     ///
     /// Loads every file that the items refer to, so that errors are reported before anything runs.
-    pub(crate) fn build_request(&self, suite: Suite) -> Result<GradeRequest, FatalError> {
+    pub(crate) fn build_request(
+        &self,
+        suite: Suite,
+        settings: &Settings,
+    ) -> Result<GradeRequest, FatalError> {
         if let Some(dir) = &self.dir {
             scenario::validate_dir(dir)?;
         }
-        self.build_nested_request(suite, 0)
+        self.build_nested_request(suite, 0, settings)
     }
 
-    fn build_nested_request(&self, suite: Suite, depth: usize) -> Result<GradeRequest, FatalError> {
+    fn build_nested_request(
+        &self,
+        suite: Suite,
+        depth: usize,
+        settings: &Settings,
+    ) -> Result<GradeRequest, FatalError> {
         if depth > MAX_DEPTH {
             let error = format!(
                 "suite {} contains itself, or nests suites more than {MAX_DEPTH} deep",
@@ -232,7 +249,7 @@ impl GradeTarget {
 
         let mut sub_suites = BTreeMap::new();
         for item in suite.items.iter().filter(|item| item.is_sub_suite()) {
-            let request = self.build_sub_suite_request(&suite, item, depth)?;
+            let request = self.build_sub_suite_request(&suite, item, depth, settings)?;
             sub_suites.insert(item.id.clone(), request);
         }
 
@@ -259,9 +276,10 @@ impl GradeTarget {
         suite: &Suite,
         item: &Item,
         depth: usize,
+        settings: &Settings,
     ) -> Result<GradeRequest, FatalError> {
         let inner = match &item.kind {
-            ItemKind::Suite(name) => select_items(load(name)?, &[])?,
+            ItemKind::Suite(name) => select_items(load(name, settings)?, &[])?,
             _ => Suite {
                 items: vec![Item {
                     program: None,
@@ -285,7 +303,7 @@ impl GradeTarget {
                 });
             }
         }
-        target.build_nested_request(inner, depth + 1)
+        target.build_nested_request(inner, depth + 1, settings)
     }
 
     /// Returns the path of the `program` that an item names.

@@ -10,32 +10,37 @@ use workloads::{Workload, workload_by_name};
 use super::output::Output;
 use super::{FatalError, names};
 use crate::prepare::custom_model;
-use crate::workers::inputs;
-use crate::workers::inputs::Fact;
+use crate::program::Settings;
+use crate::program::settings::Fact;
 
 /// Finds a built-in workload by name, or loads a `.toml` workload file relative to `base`.
 pub(crate) fn find(
     loader: &FileLoader,
     base: &Path,
     name: &str,
+    settings: &Settings,
 ) -> Result<Arc<Workload>, FatalError> {
     if !name.ends_with(".toml") {
         return Ok(Arc::clone(workload_by_name(name)?));
     }
 
     let path = base.join(name);
-    let text = inputs::read_to_string(&path)
+    let text = settings
+        .sources
+        .read_to_string(&path)
         .map_err(|error| FatalError::new(Exit::NoInput, format!("{name}: {error}")))?;
-    let text = inputs::remember(&path, Fact::SelfContainedText, || {
-        resolve_model(text, &path)
-    })?;
+    let text = settings
+        .sources
+        .remember(&path, Fact::SelfContainedText, || {
+            resolve_model(text, &path, settings)
+        })?;
     let invalid_file = |errors| FatalError::invalid_file("workload", name, &errors);
     loader.load_workload(name, &text).map_err(invalid_file)
 }
 
 /// Replaces the path of the custom model in the text of the workload file `file` by an absolute
 /// one, so that workers and replays find it.
-fn resolve_model(mut text: String, file: &Path) -> Result<String, FatalError> {
+fn resolve_model(mut text: String, file: &Path, settings: &Settings) -> Result<String, FatalError> {
     let Some((model, span)) = find_model_path(&text) else {
         return Ok(text);
     };
@@ -47,14 +52,14 @@ fn resolve_model(mut text: String, file: &Path) -> Result<String, FatalError> {
             FatalError::new(Exit::NoInput, message)
         })?;
     let path = path.to_string_lossy();
-    custom_model::approve(&path);
+    custom_model::approve(&path, settings);
     text.replace_range(span, &serde_json::Value::from(path).to_string());
     Ok(text)
 }
 
 /// Finds a workload that is named on the command line.
-pub(crate) fn from_argument(name: &str) -> Result<Arc<Workload>, FatalError> {
-    find(&FileLoader::default(), Path::new(""), name)
+pub(crate) fn from_argument(name: &str, settings: &Settings) -> Result<Arc<Workload>, FatalError> {
+    find(&FileLoader::default(), Path::new(""), name, settings)
         .map_err(|failure| names::wrong_kind_error(name, "workload").unwrap_or(failure))
 }
 

@@ -18,6 +18,7 @@ use axum::routing::get;
 use results::render::{Dashboard, DashboardQuery, Navigation, notice_page};
 use results::store::{Index, IndexError};
 
+use crate::program::Settings;
 use live_index::LiveIndex;
 pub(crate) use token::Token;
 
@@ -50,15 +51,19 @@ fn link(label: &str, url: &str) -> (String, String) {
 }
 
 /// Returns the routes of the dashboard for the store at the canonical path `root`.
-pub(crate) fn routes(root: PathBuf, token: Token) -> Result<Router, IndexError> {
+pub(crate) fn routes(
+    root: PathBuf,
+    token: Token,
+    settings: &Settings,
+) -> Result<Router, IndexError> {
     Ok(Router::new()
         .route("/", get(handle_request))
         .route("/{*path}", get(handle_request))
-        .with_state((LiveIndex::start(root)?, token)))
+        .with_state((LiveIndex::start(root)?, token, settings.clone())))
 }
 
 async fn handle_request(
-    State((index, token)): State<(Arc<LiveIndex>, Token)>,
+    State((index, token, settings)): State<(Arc<LiveIndex>, Token, Settings)>,
     path: Option<extract::Path<String>>,
     Query(query): Query<DashboardQuery>,
     headers: HeaderMap,
@@ -74,7 +79,7 @@ async fn handle_request(
     let path = path.to_owned();
     let render = move || match path.as_str() {
         "" => render_dashboard(&index, &query),
-        path => reports::render(&index.root, path),
+        path => reports::render(&index.root, path, &settings),
     };
     let mut page = match tokio::task::spawn_blocking(render).await {
         Ok(page) => page,

@@ -9,10 +9,11 @@ use results::render::{DashboardQuery, LinkBase, Navigation, notice_page, staff_g
 use results::run_dir::{DirLock, REPORT_FILE, RunDirError};
 
 use super::{Page, link};
+use crate::program::Settings;
 use crate::run::report::render_html;
 
 /// Renders the page at the URL path `path`, which must lead to a report inside `root`.
-pub(super) fn render(root: &Path, path: &str) -> Page {
+pub(super) fn render(root: &Path, path: &str, settings: &Settings) -> Page {
     let file = root.join(path);
     let is_staff = file.ends_with(STAFF_REPORT_FILE);
     if !is_staff && !file.ends_with(REPORT_FILE) {
@@ -30,7 +31,7 @@ pub(super) fn render(root: &Path, path: &str) -> Page {
     let report = match CommandOutcome::open(&dir) {
         Ok(outcome) => {
             navigation.related = related_pages(root, &outcome, is_staff);
-            render_outcome(&outcome, is_staff)
+            render_outcome(&outcome, is_staff, settings)
         }
         Err(error) => Err(error),
     };
@@ -85,11 +86,15 @@ fn resolve_parent(root: &Path, file: &Path) -> Option<PathBuf> {
 }
 
 /// Renders the report of a result. Only a grade has a separate page for the staff.
-fn render_outcome(outcome: &CommandOutcome, is_staff: bool) -> Result<String, RunDirError> {
+fn render_outcome(
+    outcome: &CommandOutcome,
+    is_staff: bool,
+    settings: &Settings,
+) -> Result<String, RunDirError> {
     let base = LinkBase::default();
     match &outcome.document {
         ResultDocument::Grade(grade) if is_staff => Ok(staff_grade_page(grade, &base)),
-        _ => render_html(outcome, &base),
+        _ => render_html(outcome, &base, settings),
     }
 }
 

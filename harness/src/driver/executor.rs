@@ -11,6 +11,7 @@ use workloads::Event;
 use workloads::event::{ExitStatus, OutputTail, SelfReport, TestStatus};
 
 use super::spec::RunFiles;
+use crate::program::Settings;
 use crate::program::diagnose::{
     assertions, find_empty_test_run, parse_test_record, parse_tests, summarize_exit,
 };
@@ -283,11 +284,17 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
     }
 
     /// Passes the exit of a node's process to the engine.
-    pub(super) fn on_exit(&mut self, node: usize, status: ExitStatus, stderr_tail: Vec<String>) {
+    pub(super) fn on_exit(
+        &mut self,
+        node: usize,
+        status: ExitStatus,
+        stderr_tail: Vec<String>,
+        settings: &Settings,
+    ) {
         debug!(time_ns = self.now_ns, node, ?status, "node exited");
         self.collect_reports(node, true);
         self.collect_tests(node, &stderr_tail);
-        let mut summary = summarize_exit(status, &stderr_tail);
+        let mut summary = summarize_exit(status, &stderr_tail, settings);
         let stdout = self.files.stdout.get(node).and_then(Option::as_ref);
         if let Some(log) = stdout
             && self.files.is_task[node]

@@ -12,10 +12,9 @@ use workloads::event::ExitStatus;
 use workloads::scenario::{ProcessSpec, Role};
 use workloads::suite::transcript::Case;
 
-use crate::prepare::custom_model;
-use crate::program::Program;
 use crate::program::diagnose::assertions;
 use crate::program::diagnose::assertions::AssertionFile;
+use crate::program::{Program, Settings};
 use crate::supervisor::{NodeLimits, StderrLog};
 
 /// Maximum size of a file that a scenario checks.
@@ -23,6 +22,7 @@ const MAX_CHECKED_FILE_BYTES: u64 = 256 << 20;
 
 /// Everything that a driver needs to execute a plan with real processes.
 pub(crate) struct RunSpec<'a> {
+    pub(crate) settings: &'a Settings,
     pub(crate) plan: &'a Plan,
     pub(crate) scenario: &'a Scenario,
     /// The program of each node.
@@ -83,7 +83,7 @@ impl<'a> RunSpec<'a> {
             language: self.programs.first().and_then(Program::language),
             max_lines_per_second,
         };
-        Engine::with_model_launcher(self.plan, self.scenario, limits, custom_model::launch)
+        Engine::with_model_launcher(self.plan, self.scenario, limits, self.settings)
             .with_script(self.script)
             .with_setup(self.setup.clone())
     }

@@ -80,7 +80,10 @@ impl<'a> Finder<'a> {
 
         let named_paths = self.paths(suite, workload, PathMatch::Named);
         match select_stage(suite, item, &named_paths)[..] {
-            [only_path] => self.candidates.choose(&[only_path]).map(Some),
+            [only_path] => self
+                .candidates
+                .choose(&[only_path], &self.workspace.settings)
+                .map(Some),
             _ => Ok(None),
         }
     }
@@ -243,14 +246,17 @@ impl<'a> Finder<'a> {
             paths.truncate(1);
         }
 
-        let choice = self.candidates.choose(&paths);
+        let choice = self.candidates.choose(&paths, &self.workspace.settings);
         let are_alternative_solutions = best == ProbeResult::Passed && relation == PathMatch::Named;
         // `counter-v2` sorts after `counter`.
         if choice.is_err()
             && are_alternative_solutions
             && let Some(&latest) = paths.iter().max_by_key(|path| path.with_extension(""))
         {
-            return self.candidates.choose(&[latest]).map(Some);
+            return self
+                .candidates
+                .choose(&[latest], &self.workspace.settings)
+                .map(Some);
         }
         choice.map(Some)
     }
@@ -313,7 +319,7 @@ impl<'a> Finder<'a> {
         workload: &Workload,
         prober: Prober,
     ) -> Result<ProbeOutcome, PrepareError> {
-        let recipe = self.candidates.choose(&[path])?;
+        let recipe = self.candidates.choose(&[path], &self.workspace.settings)?;
         let Ok(built_program) = self.build(&recipe).await else {
             return Ok(ProbeOutcome {
                 result: ProbeResult::NotBuilt,
@@ -329,7 +335,9 @@ impl<'a> Finder<'a> {
             if let Some(subcommand) = &subcommand {
                 program.args.push(subcommand.clone());
             }
-            let result = prober.probe(&program, workload).await?;
+            let result = prober
+                .probe(&program, workload, &self.workspace.settings)
+                .await?;
             if result > ProbeResult::NotStarted {
                 return Ok(ProbeOutcome { result, subcommand });
             }

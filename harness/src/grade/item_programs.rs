@@ -12,7 +12,7 @@ use crate::prepare::{
     BuildOptions, PROJECT_FILE, PrepareError, PrepareErrorKind, Upload, Workspace, is_project,
     prepare_program,
 };
-use crate::program::{Program, has_placeholder, join_entry, split_entry};
+use crate::program::{Program, Settings, has_placeholder, join_entry, split_entry};
 use crate::supervisor::cancellation::RunLimits;
 
 /// The program of one item.
@@ -47,14 +47,15 @@ impl GradeRequest {
     }
 
     /// Returns whether the program that the user named stands for a different one in each item.
-    pub(crate) fn needs_item_programs(&self, options: &BuildOptions) -> bool {
+    pub(crate) fn needs_item_programs(&self, options: &BuildOptions, settings: &Settings) -> bool {
         let Some(given) = &self.program else {
             return false;
         };
         let has_choices = self.has_challenges()
             || options.has_placeholder()
             || lookup::exists(given.bin.join(PROJECT_FILE));
-        has_placeholder(&given.bin.to_string_lossy()) || (is_project(given) && has_choices)
+        has_placeholder(&given.bin.to_string_lossy())
+            || (is_project(given, settings) && has_choices)
     }
 
     /// Prepares the program of each item from the one that the user named.
@@ -62,20 +63,22 @@ impl GradeRequest {
         &mut self,
         options: &BuildOptions,
         limits: RunLimits,
+        settings: &Settings,
     ) -> Result<(), PrepareError> {
         let Some(given) = self.program.clone() else {
             return Ok(());
         };
-        if is_project(&given) {
+        if is_project(&given, settings) {
             let uploads = [Upload::new(&given.bin)];
-            let workspace = Workspace::open_cached(&uploads, options, &[]).await?;
+            let workspace = Workspace::open_cached(&uploads, options, &[], settings).await?;
             // `--bin` alone would not reproduce a custom build.
             let source = options.build.is_none().then_some(&*given.bin);
             return self.prepare_from(&workspace, source, options, limits).await;
         }
 
         let prepare = async |suite: &Suite, item: &Item| {
-            prepare_with_placeholders(&given, item, suite.workload_name(item), options).await
+            prepare_with_placeholders(&given, item, suite.workload_name(item), options, settings)
+                .await
         };
         self.assign(false, prepare).await
     }
@@ -183,15 +186,16 @@ async fn prepare_with_placeholders(
     item: &Item,
     workload: &str,
     options: &BuildOptions,
+    settings: &Settings,
 ) -> ItemProgram {
     let candidates = item.labels().map(|label| given.for_item(label, workload));
     for candidate in &candidates {
-        let bin = candidate.to_absolute(Path::new(".")).bin;
+        let bin = candidate.to_absolute(Path::new("."), settings).bin;
         let (path, _) = split_entry(&bin);
         if lookup::exists(path) {
             return ItemProgram {
                 name: candidate.bin.display().to_string(),
-                program: prepare_program(candidate.clone(), workload, options).await,
+                program: prepare_program(candidate.clone(), workload, options, settings).await,
             };
         }
     }

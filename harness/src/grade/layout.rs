@@ -11,7 +11,7 @@ use workloads::suite::{Item, ItemKind, Suite};
 use super::{GradeRequest, GradeTarget, SuiteSource};
 use crate::error::FatalError;
 use crate::prepare::{BuildOptions, PrepareError, PrepareErrorKind, Workspace};
-use crate::program::Program;
+use crate::program::{Program, Settings};
 
 /// The form of submission that a suite expects: a program that Splitbrain finds, or the files that
 /// the suite's own commands name.
@@ -33,16 +33,17 @@ impl SubmissionLayout {
     pub(crate) fn new(
         source: &impl SuiteSource,
         suite: &Suite,
-        settings: &GradeTarget,
+        base: &GradeTarget,
+        settings: &Settings,
     ) -> Result<(Self, GradeRequest), FatalError> {
         let request_for = |program: Option<Program>, dir: Option<PathBuf>| {
             let target = GradeTarget {
                 replaces_commands: dir.is_none(),
                 program,
                 dir,
-                ..settings.clone()
+                ..base.clone()
             };
-            source.request(suite, &target)
+            source.request(suite, &target, settings)
         };
         let placeholder = || Some(Program::new("", &[]));
         let template = request_for(placeholder(), Some(".".into()))?;

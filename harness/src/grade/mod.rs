@@ -39,7 +39,7 @@ use workloads::suite::transcript::Case;
 use workloads::suite::{Item, ItemKind, Suite};
 
 use crate::prepare::{BuildOptions, prepare_program};
-use crate::program::{Program, program_argv};
+use crate::program::{Program, Settings, program_argv};
 use crate::run::RunRequest;
 use crate::run::transcript::{Termination, run_transcript};
 use crate::supervisor::ClockMode;
@@ -142,9 +142,10 @@ pub async fn grade(
     request: &GradeRequest,
     observer: &mut dyn GradeObserver,
     stop: &mut Cancellation,
+    settings: &Settings,
 ) -> GradeDocument {
     let suite = &request.suite;
-    let mut grader = Grader::new(request, observer, stop);
+    let mut grader = Grader::new(request, observer, stop, settings);
     let failed_start = grader.check_start().await;
     if failed_start.is_none() && !grader.interrupted {
         grader.grade_transcripts().await;
@@ -165,7 +166,7 @@ pub async fn grade(
     let bin = request.bin_for_document();
     GradeDocument {
         replay: request.replay.clone(),
-        confinement: crate::program::sandbox_policy::current_sandbox_info(has_network),
+        confinement: crate::program::sandbox_policy::current_sandbox_info(has_network, settings),
         interrupted: grader.interrupted,
         start: if have_all_failed {
             failed_start.map(Box::new)
@@ -208,6 +209,7 @@ pub fn most_relevant_run(document: &GradeDocument) -> Option<&VerdictDocument> {
 }
 
 struct Grader<'a> {
+    settings: &'a Settings,
     request: &'a GradeRequest,
     observer: &'a mut dyn GradeObserver,
     stop: &'a mut Cancellation,
@@ -227,8 +229,10 @@ impl<'a> Grader<'a> {
         request: &'a GradeRequest,
         observer: &'a mut dyn GradeObserver,
         stop: &'a mut Cancellation,
+        settings: &'a Settings,
     ) -> Self {
         Self {
+            settings,
             request,
             observer,
             stop,
@@ -282,7 +286,15 @@ impl<'a> Grader<'a> {
         };
 
         self.stop.limits.has_looped = self.looping_programs.contains(&program);
-        let result = run_transcript(case, &program, &dir, request.clock, self.stop).await;
+        let result = run_transcript(
+            case,
+            &program,
+            &dir,
+            request.clock,
+            self.stop,
+            self.settings,
+        )
+        .await;
         self.stop.limits.has_looped = false;
         if result
             .as_ref()
@@ -331,7 +343,7 @@ impl<'a> Grader<'a> {
         if item.program.is_some()
             && let Some(given) = request.program
         {
-            match prepare_program(given, &item.id, &self.request.build).await {
+            match prepare_program(given, &item.id, &self.request.build, self.settings).await {
                 Ok(program) => request.program = Some(program),
                 Err(error) => {
                     let document = unprepared_grade(&request.suite, &error);
@@ -341,7 +353,7 @@ impl<'a> Grader<'a> {
         }
 
         let mut observer = NestedObserver(self.observer);
-        let document = Box::pin(grade(&request, &mut observer, self.stop)).await;
+        let document = Box::pin(grade(&request, &mut observer, self.stop, self.settings)).await;
         self.interrupted = document.interrupted;
         points::score_sub_suite(item, &document)
     }

@@ -8,7 +8,7 @@ use workloads::random::Seed;
 use workloads::{Event, RunOptions, Workload};
 
 use crate::prepare::{PrepareError, PrepareErrorKind};
-use crate::program::Program;
+use crate::program::{Program, Settings};
 use crate::run::{RunLocation, RunRequest, run};
 use crate::supervisor::ClockMode;
 use crate::supervisor::cancellation::{Cancellation, RunLimits};
@@ -38,6 +38,7 @@ impl Prober {
         self,
         program: &Program,
         workload: &Workload,
+        settings: &Settings,
     ) -> Result<ProbeResult, PrepareError> {
         let machine_error =
             |message: String| PrepareError::new(PrepareErrorKind::MachineFailed, message);
@@ -71,7 +72,7 @@ impl Prober {
                 is_ready |= matches!(kind, NodeEventKind::Ready);
             }
         };
-        let document = run(&request, &mut on_event, &mut stop)
+        let document = run(&request, &mut on_event, &mut stop, settings)
             .await
             .map_err(|error| machine_error(error.to_string()))?;
 

@@ -32,8 +32,14 @@ impl Grader<'_> {
         }
 
         if self.request.suite.calibrate && self.timing.is_none() {
-            let measurement =
-                calibrate(&program, &run_item.options, self.request.clock, self.stop).await;
+            let measurement = calibrate(
+                &program,
+                &run_item.options,
+                self.request.clock,
+                self.stop,
+                self.settings,
+            )
+            .await;
             let timing = match measurement {
                 Ok(timing) => timing.unwrap_or_default(),
                 Err(error) => return points::suspected_machine_failure(item, error.to_string()),
@@ -135,14 +141,20 @@ impl Grader<'_> {
     /// Executes a run, unless an earlier item has recorded the same events.
     async fn run_or_reuse(&mut self, request: RunRequest) -> Result<VerdictDocument, RunError> {
         for (earlier_request, earlier) in &self.finished_runs {
-            if let Some(document) = reuse_run(earlier_request, earlier, &request) {
+            if let Some(document) = reuse_run(earlier_request, earlier, &request, self.settings) {
                 return Ok(document);
             }
         }
 
         let observer = &mut *self.observer;
         self.stop.limits.has_looped = self.looping_programs.contains(&request.program);
-        let result = run(&request, &mut |event| observer.on_event(event), self.stop).await;
+        let result = run(
+            &request,
+            &mut |event| observer.on_event(event),
+            self.stop,
+            self.settings,
+        )
+        .await;
         self.stop.limits.has_looped = false;
 
         let document = result?;

@@ -10,7 +10,7 @@ use workloads::suite::Suite;
 use super::GradeRequest;
 use crate::error::FatalError;
 use crate::prepare::BuildOptions;
-use crate::program::Program;
+use crate::program::{Program, Settings};
 use crate::supervisor::ClockMode;
 
 /// The programs to grade, and the settings to run them with.
@@ -35,12 +35,17 @@ pub(crate) trait SuiteSource: Clone + Serialize + DeserializeOwned {
     fn name(&self) -> &str;
 
     /// Loads the suite.
-    fn load(&self) -> Result<Suite, FatalError>;
+    fn load(&self, settings: &Settings) -> Result<Suite, FatalError>;
 
     /// Returns the command line that grades `target`.
-    fn command(&self, target: &GradeTarget) -> String;
+    fn command(&self, target: &GradeTarget, settings: &Settings) -> String;
 
     /// Builds the request for grading `target` against the loaded `suite`. The caller must set its
     /// `dir`. Fails if the target lacks a program or directory that an item needs.
-    fn request(&self, suite: &Suite, target: &GradeTarget) -> Result<GradeRequest, FatalError>;
+    fn request(
+        &self,
+        suite: &Suite,
+        target: &GradeTarget,
+        settings: &Settings,
+    ) -> Result<GradeRequest, FatalError>;
 }

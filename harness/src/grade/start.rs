@@ -46,7 +46,7 @@ impl Grader<'_> {
                 _ => {}
             }
         };
-        let result = run(&request, &mut on_event, self.stop).await;
+        let result = run(&request, &mut on_event, self.stop, self.settings).await;
         self.observer.on_step_finish(None);
 
         // Ignore an error here. The items hit the same error and report it.

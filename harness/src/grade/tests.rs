@@ -8,6 +8,7 @@ use tokio::sync::mpsc;
 use workloads::Event;
 
 use super::*;
+use crate::program::Settings;
 use crate::supervisor::ClockMode;
 use crate::supervisor::cancellation::RunLimits;
 
@@ -219,7 +220,12 @@ fn grade_small_suite(stopped: bool) -> (GradeDocument, RecordingObserver) {
         stop.try_send("SIGINT".into()).unwrap();
     }
 
-    let document = runtime.block_on(grade(&request, &mut observer, &mut cancellation));
+    let document = runtime.block_on(grade(
+        &request,
+        &mut observer,
+        &mut cancellation,
+        &Settings::unsandboxed(),
+    ));
     (document, observer)
 }
 

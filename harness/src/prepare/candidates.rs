@@ -6,6 +6,7 @@ use super::entry_point;
 use super::error::PrepareError;
 use super::project::{Project, SourceFile};
 use super::recipe::Recipe;
+use crate::program::Settings;
 
 /// The files of a project that could be nodes. Paths are relative to its root.
 pub struct Candidates {
@@ -32,14 +33,14 @@ impl Candidates {
     /// # Errors
     ///
     /// Fails if there is none, or if several are equally likely.
-    pub fn choose(&self, paths: &[&Path]) -> Result<Recipe, PrepareError> {
+    pub fn choose(&self, paths: &[&Path], settings: &Settings) -> Result<Recipe, PrepareError> {
         let files = self
             .files
             .iter()
             .filter(|file| paths.contains(&file.path.as_path()))
             .collect();
         let entry = entry_point::choose(&self.project, files, "")?;
-        Ok(Recipe::new(&self.project, entry))
+        Ok(Recipe::new(&self.project, entry, settings))
     }
 
     /// Returns whether `entry`, or a module that it may use, contains one of `words`. Case and

@@ -5,6 +5,7 @@ use std::path::Path;
 use sandbox::lookup;
 
 use super::error::{PrepareError, PrepareErrorKind};
+use crate::program::Settings;
 use crate::program::sandbox_policy::{find_outward_link, is_within, submission_root};
 
 /// The part of a path that a submission controls. The copy of a submission always counts.
@@ -20,6 +21,7 @@ pub(crate) enum UntrustedPart<'a> {
 pub(crate) fn refuse_outward_link(
     path: &Path,
     part: UntrustedPart<'_>,
+    settings: &Settings,
 ) -> Result<(), PrepareError> {
     let root = match part {
         UntrustedPart::Below(folder) => submission_root(path).or(folder),
@@ -36,7 +38,7 @@ pub(crate) fn refuse_outward_link(
 
     let unchecked_part = root.unwrap_or(path);
     if matches!(part, UntrustedPart::Unknown)
-        && let Some(link) = find_outward_link(unchecked_part)
+        && let Some(link) = find_outward_link(unchecked_part, settings)
     {
         let message = format!(
             "{} is a symbolic link that leads out of its directory. If you trust it, name its \

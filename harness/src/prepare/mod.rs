@@ -54,7 +54,7 @@ use sandbox::lookup;
 
 use crate::program::fingerprint::Fingerprint;
 use crate::program::sandbox_policy::{is_shared, submission_root};
-use crate::program::{Program, join_entry, split_entry};
+use crate::program::{Program, Settings, join_entry, split_entry};
 pub use archive::is_archive;
 pub use candidates::Candidates;
 pub(crate) use copy::{copy_project, copy_tree};
@@ -75,8 +75,8 @@ pub use workspace::Workspace;
 
 /// Returns whether the user named a directory or an archive.
 #[must_use]
-pub fn is_project(given: &Program) -> bool {
-    let path = given.to_absolute(Path::new(".")).bin;
+pub fn is_project(given: &Program, settings: &Settings) -> bool {
+    let path = given.to_absolute(Path::new("."), settings).bin;
     lookup::is_dir(&path) || (is_archive(&path) && lookup::exists(&path))
 }
 
@@ -97,13 +97,18 @@ pub(crate) fn source_paths(bin: &Path) -> Vec<PathBuf> {
 
 /// Adds the files from which [`prepare_program`] makes a program, and those that it may read, to
 /// `fingerprint`.
-pub(crate) fn add_given_program(fingerprint: &mut Fingerprint, given: &Program, exercise: &str) {
-    let mut program = given.to_absolute(Path::new("."));
+pub(crate) fn add_given_program(
+    fingerprint: &mut Fingerprint,
+    given: &Program,
+    exercise: &str,
+    settings: &Settings,
+) {
+    let mut program = given.to_absolute(Path::new("."), settings);
     let (path, entry) = split_entry(&program.bin);
 
-    let is_in_place = || run_in_place(path, exercise, &BuildOptions::default()).is_some();
+    let is_in_place = || run_in_place(path, exercise, &BuildOptions::default(), settings).is_some();
     let mut uploads = Vec::new();
-    if entry.is_some() || (is_project(&program) && !is_in_place()) {
+    if entry.is_some() || (is_project(&program, settings) && !is_in_place()) {
         uploads.push(Upload::new(path));
     } else if let Some(language) = Language::from_extension(path)
         && language.is_compiled()
@@ -137,13 +142,18 @@ pub async fn prepare_program(
     given: Program,
     exercise: &str,
     options: &BuildOptions,
+    settings: &Settings,
 ) -> Result<Program, PrepareError> {
-    let resolved = given.to_absolute(&std::env::current_dir().unwrap_or_default());
+    let resolved = given.to_absolute(&std::env::current_dir().unwrap_or_default(), settings);
     let path = resolved.bin.as_path();
     let (project, entry) = split_entry(path);
-    refuse_outward_link(project, UntrustedPart::Below(resolved.folder.as_deref()))?;
+    refuse_outward_link(
+        project,
+        UntrustedPart::Below(resolved.folder.as_deref()),
+        settings,
+    )?;
 
-    let is_executable = || resolved.validate().is_ok() && !is_archive(path);
+    let is_executable = || resolved.validate(settings).is_ok() && !is_archive(path);
     if !given.has_bin() || resolved.is_bare_name() || is_executable() {
         return Ok(given);
     }
@@ -155,23 +165,31 @@ pub async fn prepare_program(
     }
 
     let mut program = if let Some(entry) = entry {
-        match find_in_copy(project, entry) {
-            Some(recipe) => recipe.into_program()?,
+        match find_in_copy(project, entry, settings) {
+            Some(recipe) => recipe.into_program(settings)?,
             None => {
                 let options = options.with_entry(entry);
-                build(&[Upload::new(project)], exercise, &options).await?
+                build(&[Upload::new(project)], exercise, &options, settings).await?
             }
         }
-    } else if is_project(&resolved) {
-        match run_in_place(path, exercise, options) {
-            Some(recipe) => recipe.into_program()?,
-            None => build(&[Upload::new(path)], exercise, options).await?,
+    } else if is_project(&resolved, settings) {
+        match run_in_place(path, exercise, options, settings) {
+            Some(recipe) => recipe.into_program(settings)?,
+            None => build(&[Upload::new(path)], exercise, options, settings).await?,
         }
     } else {
         match Language::detect_file(path) {
             None | Some(Language::Executable) => return Ok(given),
             Some(language) => {
-                prepare_file(&resolved, language, &mut source, exercise, options).await?
+                prepare_file(
+                    &resolved,
+                    language,
+                    &mut source,
+                    exercise,
+                    options,
+                    settings,
+                )
+                .await?
             }
         }
     };
@@ -196,11 +214,12 @@ async fn prepare_file(
     source: &mut Program,
     exercise: &str,
     options: &BuildOptions,
+    settings: &Settings,
 ) -> Result<Program, PrepareError> {
     if language.runs_in_place() && options.build.is_none() {
         return Ok(Program {
             folder: file.folder.clone(),
-            ..Recipe::for_file(&file.bin, language).into_program()?
+            ..Recipe::for_file(&file.bin, language, settings).into_program(settings)?
         });
     }
 
@@ -210,11 +229,17 @@ async fn prepare_file(
         && let Ok(entry) = file.bin.strip_prefix(folder)
     {
         source.bin = join_entry(folder, entry);
-        return build(&[Upload::new(folder)], exercise, &options.with_entry(entry)).await;
+        return build(
+            &[Upload::new(folder)],
+            exercise,
+            &options.with_entry(entry),
+            settings,
+        )
+        .await;
     }
 
     let (uploads, entry) = related_files::project_of(&file.bin, language);
-    let result = build(&uploads, exercise, &options.with_entry(&entry)).await;
+    let result = build(&uploads, exercise, &options.with_entry(&entry), settings).await;
     result.map_err(|mut error| {
         if needs_more {
             error.message += ". To use files above its directory, pass --bin 'PROJECT#FILE'";
@@ -228,34 +253,40 @@ async fn build(
     uploads: &[Upload],
     exercise: &str,
     options: &BuildOptions,
+    settings: &Settings,
 ) -> Result<Program, PrepareError> {
-    let workspace = Workspace::open_cached(uploads, options, &[]).await?;
+    let workspace = Workspace::open_cached(uploads, options, &[], settings).await?;
     let recipe = workspace.detect(exercise, options)?;
     workspace.build(&recipe, options).await
 }
 
 /// Returns the recipe for the project in `dir` if it needs neither a build nor a repaired copy.
-pub(crate) fn run_in_place(dir: &Path, exercise: &str, options: &BuildOptions) -> Option<Recipe> {
+pub(crate) fn run_in_place(
+    dir: &Path,
+    exercise: &str,
+    options: &BuildOptions,
+    settings: &Settings,
+) -> Option<Recipe> {
     let is_automatic = options.is_automatic() && !lookup::exists(dir.join(PROJECT_FILE));
     if !is_automatic || !lookup::is_dir(dir) || is_shared(dir) {
         return None;
     }
     let project = Project::scan(dir);
     let entry = entry_point::find(&project, exercise).ok()?;
-    let recipe = Recipe::new(&project, entry);
+    let recipe = Recipe::new(&project, entry, settings);
     let is_utf8 = dir.join(&entry.path).to_str().is_some();
     (entry.language.runs_in_place() && recipe.build.is_none() && is_utf8).then_some(recipe)
 }
 
 /// Returns the recipe of `entry` if `dir` is a copy from an earlier command, in which that program
 /// is ready to run.
-fn find_in_copy(dir: &Path, entry: &Path) -> Option<Recipe> {
+fn find_in_copy(dir: &Path, entry: &Path, settings: &Settings) -> Option<Recipe> {
     // Only the copies that Splitbrain has made have such a root.
     submission_root(dir)?;
 
     let project = Project::scan(dir);
     let pattern = globset::escape(entry.to_str()?);
     let file = entry_point::find_matching(&project, &pattern).ok()?;
-    let recipe = Recipe::new(&project, &file);
+    let recipe = Recipe::new(&project, &file, settings);
     recipe.build.is_none().then_some(recipe)
 }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::is_archive;
 use super::pattern::{PathPattern, PatternError};
 use crate::program::fingerprint::Fingerprint;
-use crate::program::{Grant, Program, has_placeholder};
+use crate::program::{Grant, Program, Settings, has_placeholder};
 
 /// Default of `--build-limit`. A Rust program with Tokio needs about 100 s.
 const DEFAULT_BUILD_LIMIT_S: u32 = 600;
@@ -49,12 +49,12 @@ fn parse_pattern(text: &str) -> Result<String, PatternError> {
 }
 
 /// Returns whether `--bin` names a project or a file that cannot be started as it is.
-fn needs_preparation(bin: &Path) -> bool {
+fn needs_preparation(bin: &Path, settings: &Settings) -> bool {
     if lookup::is_dir(bin) || is_archive(bin) {
         return true;
     }
     let program = Program::new(Path::new(".").join(bin), &[]);
-    lookup::exists(bin) && program.validate().is_err()
+    lookup::exists(bin) && program.validate(settings).is_err()
 }
 
 impl Default for BuildOptions {
@@ -123,8 +123,12 @@ impl BuildOptions {
     }
 
     /// Returns a given flag that [`super::prepare_program`] would not use for the program `bin`.
-    pub(crate) fn find_ignored_flag(&self, bin: Option<&Path>) -> Option<&'static str> {
-        if self.is_automatic() || bin.is_some_and(needs_preparation) {
+    pub(crate) fn find_ignored_flag(
+        &self,
+        bin: Option<&Path>,
+        settings: &Settings,
+    ) -> Option<&'static str> {
+        if self.is_automatic() || bin.is_some_and(|bin| needs_preparation(bin, settings)) {
             None
         } else if self.build.is_some() {
             Some("--build")

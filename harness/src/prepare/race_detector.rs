@@ -1,8 +1,8 @@
 //! Builds a Go, C or C++ program again, with the race detector of its toolchain.
 
 use super::{BuildOptions, PrepareError, Upload, build};
-use crate::program::Program;
 use crate::program::sandbox_policy::{has_dynamic_symbol, has_shadow_memory};
+use crate::program::{Program, Settings};
 
 /// ThreadSanitizer's other findings, such as a leaked thread, also occur in correct programs.
 const TSAN_OPTIONS: &str = "detect_deadlocks=0 report_thread_leaks=0 report_signal_unsafe=0 \
@@ -26,7 +26,10 @@ pub(crate) enum NoRaceDetector {
 
 /// Returns a form of `program` that detects data races. Returns the program itself if Splitbrain
 /// has not built it, or if its language has no detector.
-pub(crate) async fn with_race_detector(program: &Program) -> Result<Program, NoRaceDetector> {
+pub(crate) async fn with_race_detector(
+    program: &Program,
+    settings: &Settings,
+) -> Result<Program, NoRaceDetector> {
     let Some(origin) = &program.race_build else {
         return Ok(program.clone());
     };
@@ -49,6 +52,7 @@ pub(crate) async fn with_race_detector(program: &Program) -> Result<Program, NoR
         &[Upload::new(&origin.copy)],
         "",
         &options.with_entry(&origin.entry),
+        settings,
     )
     .await?;
     if !has_shadow_memory(&built.bin) {

@@ -4,8 +4,10 @@ use std::fs;
 use std::io::Write;
 use std::path::Path;
 
-use super::*;
 use PrepareErrorKind::{AmbiguousProgram, NoProgram, Unreadable};
+
+use super::*;
+use crate::program::Settings;
 
 const READS: &str = "import sys\nsys.stdin";
 const GO: &str = "package main\nfunc main() {}";
@@ -14,7 +16,12 @@ const JAVA: &str = "public class Node {\n  public static void main(String[] args
 type Files<'a> = &'a [(&'a str, &'a str)];
 
 fn stage(upload: &Path) -> Result<Workspace, PrepareError> {
-    Workspace::stage(&[Upload::new(upload)], &upload.with_file_name("work"), &[])
+    Workspace::stage(
+        &[Upload::new(upload)],
+        &upload.with_file_name("work"),
+        &[],
+        &Settings::unsandboxed(),
+    )
 }
 
 /// Returns the entry point of a submission for the `g-counter` exercise.
@@ -159,7 +166,8 @@ fn shebang_cannot_put_a_path_on_the_command_line() {
     let text = "#!/usr/bin/env sh -e /home/teacher/solution -x=/etc\n";
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(&file, text).unwrap();
-    let command = Recipe::for_file(file.path(), Language::Shell).command();
+    let command =
+        Recipe::for_file(file.path(), Language::Shell, &Settings::unsandboxed()).command();
     assert_eq!(command, ["sh", "-e", &file.path().display().to_string()]);
 }
 

@@ -25,7 +25,7 @@ use super::upload::{MAX_BYTES, MAX_ENTRIES, Upload, walk};
 use crate::program::diagnose::stop_reason;
 use crate::program::fingerprint::{Fingerprint, ReadBudget, hash_file};
 use crate::program::sandbox_policy::{SUBMISSION_MARKER_EXTENSION, builds_offline, format_flags};
-use crate::program::{Program, RaceBuild, join_entry};
+use crate::program::{Program, RaceBuild, Settings, join_entry};
 
 /// Maximum number of archives inside each other.
 const MAX_NESTED_ARCHIVES: usize = 3;
@@ -33,6 +33,7 @@ const MAX_NESTED_ARCHIVES: usize = 3;
 /// A copy of a submission in `DIR/programs`. Build logs are written to `DIR`.
 #[derive(Debug)]
 pub struct Workspace {
+    pub(crate) settings: Settings,
     dir: PathBuf,
     /// The top directory of the project, after stepping into nested folders.
     pub root: PathBuf,
@@ -77,23 +78,32 @@ impl Workspace {
         uploads: &[Upload],
         dir: &Path,
         expected_dirs: &[String],
+        settings: &Settings,
     ) -> Result<Self, PrepareError> {
         let root = match copy_uploads(uploads, &dir.join(PROGRAMS_DIR), expected_dirs) {
             Ok(root) => root,
             Err(error) => return Err(abandon_copy(dir, &error)),
         };
         let real_dir = dir.canonicalize().map_err(write_error)?;
-        Self::open(real_dir, root, uploads)
+        Self::open(real_dir, root, uploads, settings)
     }
 
-    fn open(dir: PathBuf, root: PathBuf, uploads: &[Upload]) -> Result<Self, PrepareError> {
-        let is_offline = uploads.iter().any(|upload| builds_offline(upload.path()));
+    fn open(
+        dir: PathBuf,
+        root: PathBuf,
+        uploads: &[Upload],
+        settings: &Settings,
+    ) -> Result<Self, PrepareError> {
+        let is_offline = uploads
+            .iter()
+            .any(|upload| builds_offline(upload.path(), settings));
         Ok(Self {
             builder: Builder::new(&root, &dir, is_offline),
             file: ProjectFile::load(&root)?,
             dir,
             root,
             cache_entry: None,
+            settings: settings.clone(),
         })
     }
 
@@ -107,24 +117,25 @@ impl Workspace {
         uploads: &[Upload],
         options: &BuildOptions,
         expected_dirs: &[String],
+        settings: &Settings,
     ) -> Result<Self, PrepareError> {
-        let key = cache_key(uploads, options, expected_dirs);
-        let entry = CacheEntry::lock(&key).map_err(write_error)?;
+        let key = cache_key(uploads, options, expected_dirs, settings);
+        let entry = CacheEntry::lock(&key, settings).map_err(write_error)?;
 
         let cached_root = entry.load_or_clear().map_err(write_error)?;
         let is_cached = cached_root.is_some();
         let mut workspace = if let Some(root) = cached_root {
             let dir = entry.dir.canonicalize().map_err(write_error)?;
-            Self::open(dir, root, uploads)?
+            Self::open(dir, root, uploads, settings)?
         } else {
-            let workspace = Self::stage(uploads, &entry.dir, expected_dirs)?;
+            let workspace = Self::stage(uploads, &entry.dir, expected_dirs, settings)?;
             workspace.run_custom_build(options).await?;
             workspace
         };
 
         PrepareError::check_lookups()?;
         // After an edit in the meantime, the entry may not have the files that its key stands for.
-        if is_cached || cache_key(uploads, options, expected_dirs) == key {
+        if is_cached || cache_key(uploads, options, expected_dirs, settings) == key {
             entry.save(&workspace.root).map_err(write_error)?;
         }
         workspace.cache_entry = Some(entry);
@@ -145,7 +156,7 @@ impl Workspace {
             let is_executable = file.symlink_metadata().ok()?.mode() & 0o100 != 0;
             Some((
                 is_executable,
-                hash_file(file, &mut ReadBudget::default()).ok()?,
+                hash_file(file, &mut ReadBudget::new(&self.settings), &self.settings).ok()?,
             ))
         };
         let original = original.join(".");
@@ -172,7 +183,7 @@ impl Workspace {
         }
         let project = self.scan(options);
         let entry = entry_point::find(&project, exercise)?;
-        Ok(Recipe::new(&project, entry))
+        Ok(Recipe::new(&project, entry, &self.settings))
     }
 
     /// Returns the recipe of the file that matches the glob `pattern`.
@@ -183,7 +194,7 @@ impl Workspace {
     pub fn detect_matching(&self, pattern: &str) -> Result<Recipe, PrepareError> {
         let project = Project::scan(&self.root);
         let entry = entry_point::find_matching(&project, pattern)?;
-        Ok(Recipe::new(&project, &entry))
+        Ok(Recipe::new(&project, &entry, &self.settings))
     }
 
     /// Returns all files that could be a node.
@@ -253,7 +264,7 @@ impl Workspace {
         recipe: &Recipe,
         options: &BuildOptions,
     ) -> Result<Program, PrepareError> {
-        recipe.check_tools()?;
+        recipe.check_tools(&self.settings)?;
         // The marker is outside the project, where no build can write.
         let marker = output_dir(&self.dir, &recipe.entry);
         if let Some(step) = &recipe.build
@@ -284,7 +295,7 @@ impl Workspace {
         Ok(Program {
             race_build: has_detector.then(|| Box::new(race_build)),
             source: Some(Box::new(source)),
-            ..recipe.clone().into_program()?
+            ..recipe.clone().into_program(&self.settings)?
         })
     }
 
@@ -324,6 +335,7 @@ impl Workspace {
         options: &BuildOptions,
     ) -> Result<(), PrepareError> {
         let command = BuildCommand {
+            settings: &self.settings,
             program: shell,
             name: "build",
             logs_dir: &self.dir,
@@ -352,13 +364,18 @@ impl Workspace {
 }
 
 /// Returns the fingerprint of everything that the builds of `uploads` depend on.
-fn cache_key(uploads: &[Upload], options: &BuildOptions, expected_dirs: &[String]) -> String {
-    let mut fingerprint = Fingerprint::local();
-    fingerprint.add_value(&(format_flags(), expected_dirs, options.detects_races));
+fn cache_key(
+    uploads: &[Upload],
+    options: &BuildOptions,
+    expected_dirs: &[String],
+    settings: &Settings,
+) -> String {
+    let mut fingerprint = Fingerprint::local(settings);
+    fingerprint.add_value(&(format_flags(settings), expected_dirs, options.detects_races));
     fingerprint.add_environment();
     options.add_command_to(&mut fingerprint);
     for upload in uploads {
-        fingerprint.add_value(&builds_offline(upload.path()));
+        fingerprint.add_value(&builds_offline(upload.path(), settings));
         upload.add_to(&mut fingerprint);
     }
     fingerprint.finish()

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use std::env;
 use std::ffi::OsString;
 use std::path::PathBuf;
-use std::sync::{LazyLock, OnceLock};
+use std::sync::LazyLock;
+
+use crate::program::Settings;
 
 /// Recorded in place of the value of a variable that `--env` passes on, which may be a secret.
 pub(crate) const NOT_RECORDED: &str = "(not recorded)";
@@ -16,9 +18,6 @@ static SEARCH_PATH: LazyLock<Option<OsString>> = LazyLock::new(|| {
     let path = env::var_os("PATH")?;
     Some(super::shims::resolve_shims(&path, &cwd))
 });
-
-/// The variables of the run that this process replays.
-static RESTORED: OnceLock<RecordedVariables> = OnceLock::new();
 
 /// The environment of a recorded run.
 #[derive(Debug, Clone, serde::Serialize, serde::Deserialize)]
@@ -32,26 +31,14 @@ pub(crate) struct RecordedVariables {
 }
 
 /// Returns the restored variables, if the current user recorded them.
-pub(crate) fn own_recorded_values() -> Option<&'static BTreeMap<String, String>> {
-    let recorded = RESTORED.get()?;
+pub(crate) fn own_recorded_values(settings: &Settings) -> Option<&BTreeMap<String, String>> {
+    let recorded = settings.variables()?;
     recorded.is_own.then_some(&recorded.values)
 }
 
-/// Gives programs the variables of a recorded run instead of those of this process. Must be called
-/// before the first program starts, and only for a trusted run: the variables select code to load
-/// and directories that the sandbox exposes.
-pub(crate) fn restore_environment(recorded: &RecordedVariables) {
-    RESTORED.get_or_init(|| recorded.clone());
-}
-
-/// Returns the variables that [`restore_environment`] has set, if any.
-pub(crate) fn restored_environment() -> Option<&'static RecordedVariables> {
-    RESTORED.get()
-}
-
 /// Returns a variable from the restored environment if there is one, or else from this process.
-pub(crate) fn env_var(name: &str) -> Option<OsString> {
-    if let Some(values) = own_recorded_values() {
+pub(crate) fn env_var(name: &str, settings: &Settings) -> Option<OsString> {
+    if let Some(values) = own_recorded_values(settings) {
         // A variable that the recorded run lacked stays unset.
         let value = values.get(name)?;
         if value != NOT_RECORDED {

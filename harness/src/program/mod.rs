@@ -1,5 +1,6 @@
 //! The program to run, with its paths resolved before any change of directory.
 //!
+//! - `settings`: the sandbox, the trust and the variables that apply to all programs of a command.
 //! - `files`: the files that belong to a project.
 //! - `grant`: the paths that a program may access.
 //! - `environment`, `shims`: the variables by which programs are found.
@@ -19,6 +20,7 @@ mod grant;
 mod language;
 mod preflight;
 pub(crate) mod sandbox_policy;
+pub(crate) mod settings;
 mod shebang;
 mod shims;
 mod start_error;
@@ -31,6 +33,7 @@ use sandbox::lookup;
 pub(crate) use executable::is_executable_format;
 pub(crate) use file_head::{HEAD_BYTES, read_head};
 pub use grant::{DerivedArgs, Grant};
+pub use settings::Settings;
 pub(crate) use shebang::{Shebang, shebang_interpreters};
 
 /// The program that the user asked to run.
@@ -195,7 +198,7 @@ impl Program {
     /// becomes absolute, so that `--bin python3 -- node.py` works. A bare name without an extension
     /// that is found in neither `PATH` nor `base` is left unchanged.
     #[must_use]
-    pub fn to_absolute(&self, base: &Path) -> Self {
+    pub fn to_absolute(&self, base: &Path, settings: &Settings) -> Self {
         let folder = self
             .folder
             .as_ref()
@@ -203,7 +206,7 @@ impl Program {
         if let Some(dir) = &self.dir {
             let dir = base.join(dir);
             return Self {
-                bin: self.resolve_bin(&dir),
+                bin: self.resolve_bin(&dir, settings),
                 dir: Some(dir),
                 folder,
                 ..self.clone()
@@ -222,7 +225,7 @@ impl Program {
         }
 
         Self {
-            bin: self.resolve_bin(base),
+            bin: self.resolve_bin(base, settings),
             args,
             folder,
             cluster_dir: self
@@ -239,7 +242,7 @@ impl Program {
         self.bin.components().count() == 1 && !self.bin.to_string_lossy().contains('/')
     }
 
-    fn resolve_bin(&self, base: &Path) -> PathBuf {
+    fn resolve_bin(&self, base: &Path, settings: &Settings) -> PathBuf {
         if !self.has_bin() {
             return PathBuf::new();
         }
@@ -247,7 +250,7 @@ impl Program {
         if !self.is_bare_name() {
             return normalize(file);
         }
-        if let Some(installed_program) = find_in_path(&self.bin, base) {
+        if let Some(installed_program) = find_in_path(&self.bin, base, settings) {
             return installed_program;
         }
 
@@ -285,9 +288,17 @@ pub(crate) fn has_placeholder(text: &str) -> bool {
 }
 
 /// Looks up a bare name in `PATH`, as a shell does. Relative entries are resolved against `base`.
-pub(crate) fn find_in_path(name: &Path, base: &Path) -> Option<PathBuf> {
-    let path = environment::env_var("PATH")?;
-    env::split_paths(&path)
+pub(crate) fn find_in_path(name: &Path, base: &Path, settings: &Settings) -> Option<PathBuf> {
+    find_in(&environment::env_var("PATH", settings)?, name, base)
+}
+
+/// Like [`find_in_path`], with the `PATH` of the user's shell.
+pub(crate) fn find_in_own_path(name: &Path, base: &Path) -> Option<PathBuf> {
+    find_in(&env::var_os("PATH")?, name, base)
+}
+
+fn find_in(search_path: &std::ffi::OsStr, name: &Path, base: &Path) -> Option<PathBuf> {
+    env::split_paths(search_path)
         .map(|dir| base.join(dir).join(name))
         .find(|candidate| is_executable_file(candidate))
 }
@@ -380,7 +391,7 @@ mod tests {
             "./node.py",
             &["node.py", "./node.py", ".", "--node.py", "five"],
         )
-        .to_absolute(dir.path());
+        .to_absolute(dir.path(), &Settings::unsandboxed());
         let here = dir.path().to_string_lossy().into_owned();
         assert_eq!(resolved.bin, dir.path().join("node.py"));
         let file = format!("{here}/node.py");
@@ -392,7 +403,10 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join("node"), "").unwrap();
         let reference = program("/bin/splitbrain", &["node", "raft"]);
-        assert_eq!(reference.to_absolute(dir.path()), reference);
+        assert_eq!(
+            reference.to_absolute(dir.path(), &Settings::unsandboxed()),
+            reference
+        );
     }
 
     #[test]
@@ -400,12 +414,17 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join("sh"), "").unwrap();
         assert!(is_executable_file(
-            &program("sh", &[]).to_absolute(dir.path()).bin
+            &program("sh", &[])
+                .to_absolute(dir.path(), &Settings::unsandboxed())
+                .bin
         ));
         fs::write(dir.path().join("main.py"), "").unwrap();
-        let here = program("main.py", &[]).to_absolute(dir.path());
+        let here = program("main.py", &[]).to_absolute(dir.path(), &Settings::unsandboxed());
         assert_eq!(here.bin, dir.path().join("main.py"));
         let missing = program("no-such-program-anywhere", &[]);
-        assert_eq!(missing.to_absolute(dir.path()), missing);
+        assert_eq!(
+            missing.to_absolute(dir.path(), &Settings::unsandboxed()),
+            missing
+        );
     }
 }

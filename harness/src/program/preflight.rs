@@ -14,11 +14,12 @@ use super::executable::{is_executable_format, suggest_shebang};
 use super::file_head::{HEAD_BYTES, read_head};
 use super::{Program, Shebang, is_executable_file};
 use crate::os::dir_entries;
+use crate::program::Settings;
 
 impl Program {
     /// Checks that the program can be executed, without running it. Its paths must already have
     /// been resolved with `to_absolute`.
-    pub fn validate(&self) -> Result<(), StartError> {
+    pub fn validate(&self, settings: &Settings) -> Result<(), StartError> {
         let file = self.bin.clone();
         if self.is_bare_name() {
             let name = file.to_string_lossy().into_owned();
@@ -29,7 +30,7 @@ impl Program {
             Err(error) => Err(diagnose_metadata_error(file, &error)),
             Ok(metadata) if metadata.is_dir() => Err(StartError::IsDirectory { file }),
             Ok(_) if !is_executable_file(&file) => Err(StartError::NotExecutable { file }),
-            Ok(_) => check_format(&file),
+            Ok(_) => check_format(&file, settings),
         }
     }
 }
@@ -89,7 +90,7 @@ fn similar_names(file: &Path) -> Vec<String> {
 }
 
 /// Checks that the file has an executable format or a valid shebang line.
-fn check_format(file: &Path) -> Result<(), StartError> {
+fn check_format(file: &Path, settings: &Settings) -> Result<(), StartError> {
     // A file may be executable without being readable.
     let Some(head) = read_head(file, HEAD_BYTES) else {
         return Ok(());
@@ -110,7 +111,7 @@ fn check_format(file: &Path) -> Result<(), StartError> {
     let Some(shebang) = Shebang::parse(&text) else {
         return Ok(());
     };
-    match shebang.missing_interpreter().map(str::to_owned) {
+    match shebang.missing_interpreter(settings).map(str::to_owned) {
         Some(interpreter) => Err(StartError::MissingInterpreter { file, interpreter }),
         None if shebang.has_crlf => Err(StartError::CrlfLineEndings { file }),
         None => Ok(()),

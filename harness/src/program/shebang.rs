@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::file_head::{HEAD_BYTES, read_head};
 use super::{find_in_path, is_executable_file};
+use crate::program::Settings;
 
 /// The first line of a script, such as `#!/usr/bin/env -S NAME=value python3 -u`.
 pub(crate) struct Shebang<'a> {
@@ -43,26 +44,26 @@ impl<'a> Shebang<'a> {
     }
 
     /// Returns `env` or the interpreter, if it is not installed.
-    pub(super) fn missing_interpreter(&self) -> Option<&'a str> {
+    pub(super) fn missing_interpreter(&self, settings: &Settings) -> Option<&'a str> {
         let first = self.env.unwrap_or(self.command);
         if !is_executable_file(Path::new(first)) {
             return Some(first);
         }
-        let is_missing = !self.command.contains('/') && self.locate().is_none();
+        let is_missing = !self.command.contains('/') && self.locate(settings).is_none();
         is_missing.then_some(self.command)
     }
 
     /// Returns the path of the interpreter, unless `env` would not find it.
-    fn locate(&self) -> Option<PathBuf> {
+    fn locate(&self, settings: &Settings) -> Option<PathBuf> {
         match self.env {
-            Some(_) => find_in_path(Path::new(self.command), Path::new("/")),
+            Some(_) => find_in_path(Path::new(self.command), Path::new("/"), settings),
             None => Some(self.command.into()),
         }
     }
 }
 
 /// Returns the interpreter in a script's shebang line. For `env`, also returns the program it runs.
-pub(crate) fn shebang_interpreters(script: &Path) -> Vec<PathBuf> {
+pub(crate) fn shebang_interpreters(script: &Path, settings: &Settings) -> Vec<PathBuf> {
     let head = read_head(script, HEAD_BYTES).unwrap_or_default();
     let text = String::from_utf8_lossy(&head);
     let Some(shebang) = Shebang::parse(&text) else {
@@ -70,7 +71,7 @@ pub(crate) fn shebang_interpreters(script: &Path) -> Vec<PathBuf> {
     };
 
     let mut interpreters = Vec::from_iter(shebang.env.map(PathBuf::from));
-    interpreters.extend(shebang.locate());
+    interpreters.extend(shebang.locate(settings));
     interpreters
 }
 
@@ -92,7 +93,10 @@ mod tests {
         ] {
             let shebang = Shebang::parse(line).unwrap();
             assert_eq!(shebang.name, name);
-            assert_eq!(shebang.missing_interpreter(), missing);
+            assert_eq!(
+                shebang.missing_interpreter(&Settings::unsandboxed()),
+                missing
+            );
         }
     }
 }

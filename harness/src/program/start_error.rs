@@ -8,6 +8,7 @@ use nix::libc::{
 use workloads::event::StartError;
 
 use super::Program;
+use crate::program::Settings;
 
 /// The `execve` errors that are caused by the program's file or arguments, and not by the host.
 const PROGRAM_ERRNOS: &[i32] = &[
@@ -28,7 +29,7 @@ const PROGRAM_ERRNOS: &[i32] = &[
 
 impl Program {
     /// Determines the specific cause of `error`, which occurred when spawning this program.
-    pub(crate) fn diagnose(&self, error: &io::Error) -> StartError {
+    pub(crate) fn diagnose(&self, error: &io::Error, settings: &Settings) -> StartError {
         if let Some(inner) = error.get_ref()
             && let Some(start_error) = inner.downcast_ref::<StartError>()
         {
@@ -42,7 +43,7 @@ impl Program {
             return StartError::HostFailure { reason };
         }
 
-        match self.validate() {
+        match self.validate(settings) {
             Err(start_error) => start_error,
             Ok(()) => StartError::Other {
                 file: self.bin.clone(),

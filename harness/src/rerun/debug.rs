@@ -355,7 +355,7 @@ pub(crate) fn debug(
 
     // The driver cannot poll for signals while a tool waits for its user.
     os::restore_termination_signals();
-    let result = executor.block_on(async |stop| {
+    let result = executor.block_on(async |stop, settings| {
         run::run_with_probes(
             &recorded.plan,
             program,
@@ -364,6 +364,7 @@ pub(crate) fn debug(
             &mut |_| {},
             stop,
             &mut probes,
+            settings,
         )
         .await
     });

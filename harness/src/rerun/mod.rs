@@ -1,5 +1,6 @@
 //! Reruns of a recorded plan: exact replay, debugging, shrinking to a minimal failing plan, the
-//! search for a turning point, and crash-point sweeps. In each module, only `runner` executes plans.
+//! search for a turning point, and crash-point sweeps. A `runner` executes the plans that the rest
+//! of its module chooses.
 //!
 //! `replay` and `shrink` need one run at a time and keep its directory, so they run in this
 //! process. `blame` and `crash_points` need many independent runs, so they use workers.
@@ -66,7 +67,9 @@ impl Rerun {
         // line.
         let cwd = std::env::current_dir()?;
         let recorded = plan_file::program(plan);
-        if recorded.to_absolute(&cwd) != program.as_given().to_absolute(&cwd) {
+        if recorded.to_absolute(&cwd, &executor.settings)
+            != program.as_given().to_absolute(&cwd, &executor.settings)
+        {
             plan.dir.clone_from(&program.cluster_dir);
             plan.bin = program_argv(program.as_given());
         }
@@ -76,8 +79,18 @@ impl Rerun {
             on_event(event);
             progress.on_event(event);
         };
-        let (verdict, _) = executor.block_on(async |stop| {
-            run::run_with_probes(plan, program, location, clock, &mut on_event, stop, probes).await
+        let (verdict, _) = executor.block_on(async |stop, settings| {
+            run::run_with_probes(
+                plan,
+                program,
+                location,
+                clock,
+                &mut on_event,
+                stop,
+                probes,
+                settings,
+            )
+            .await
         })?;
         Ok(verdict)
     }
@@ -105,12 +118,22 @@ impl Task for Rerun {
         let location = RunLocation::Exact(dir.clone());
         let clock = ClockMode::Virtual;
         let Self { plan, program } = &self;
-        let result = executor.block_on(async |stop| {
+        let result = executor.block_on(async |stop, settings| {
             let probes = &mut Probes {
                 is_trial: true,
                 ..Probes::default()
             };
-            run::run_with_probes(plan, program, &location, clock, &mut on_event, stop, probes).await
+            run::run_with_probes(
+                plan,
+                program,
+                &location,
+                clock,
+                &mut on_event,
+                stop,
+                probes,
+                settings,
+            )
+            .await
         });
         remove_tree(&dir)?;
 

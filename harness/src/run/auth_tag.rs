@@ -10,15 +10,17 @@ use std::sync::OnceLock;
 use engine::plan::Plan;
 use results::document::EnvironmentDocument;
 
+use crate::program::Settings;
 use crate::program::sandbox_policy::state_dir;
-
-/// The secret from which the tags of a user are computed.
-pub(crate) type SecretKey = [u8; blake3::KEY_LEN];
-
-static KEY: OnceLock<Option<SecretKey>> = OnceLock::new();
+use crate::program::settings::SecretKey;
 
 /// Returns the user's key, or `None` if it can be neither loaded nor created.
-pub(crate) fn secret_key() -> Option<SecretKey> {
+pub(crate) fn secret_key(settings: &Settings) -> Option<SecretKey> {
+    static KEY: OnceLock<Option<SecretKey>> = OnceLock::new();
+
+    if let Some(worker) = &settings.worker {
+        return worker.key;
+    }
     *KEY.get_or_init(|| {
         let dir = state_dir()?;
         let bytes = load_or_create_key(&dir).ok()?;
@@ -26,44 +28,43 @@ pub(crate) fn secret_key() -> Option<SecretKey> {
     })
 }
 
-/// Sets the key of a confined worker, which cannot reach the file.
-pub(crate) fn inherit_key(key: Option<SecretKey>) {
-    KEY.get_or_init(|| key);
-}
-
 /// Returns the tag of a plan. It covers all other fields, including the text of the workload or
 /// scenario. A relative path stays relative, so the tag survives moving the checkout.
-pub(crate) fn plan_tag(plan: &Plan) -> Option<String> {
-    keyed_hash(&Plan {
-        auth_tag: None,
-        ..plan.clone()
-    })
+pub(crate) fn plan_tag(plan: &Plan, settings: &Settings) -> Option<String> {
+    keyed_hash(
+        &Plan {
+            auth_tag: None,
+            ..plan.clone()
+        },
+        settings,
+    )
 }
 
 /// Returns the tag that [`plan_tag`] will compute once the plan has been written and read again.
 /// Parsing JSON can change the last digit of a floating-point number.
-pub(crate) fn stored_plan_tag(plan: &Plan) -> Option<String> {
+pub(crate) fn stored_plan_tag(plan: &Plan, settings: &Settings) -> Option<String> {
     let json = serde_json::to_vec(plan).ok()?;
     let stored_plan = serde_json::from_slice(&json).ok()?;
-    plan_tag(&stored_plan)
+    plan_tag(&stored_plan, settings)
 }
 
 /// Returns the tag of an environment. It covers all other fields, and the tag of its plan.
 pub(crate) fn environment_tag(
     plan_tag: Option<&str>,
     environment: &EnvironmentDocument,
+    settings: &Settings,
 ) -> Option<String> {
     let untagged = EnvironmentDocument {
         auth_tag: None,
         ..environment.clone()
     };
-    keyed_hash(&(plan_tag?, untagged))
+    keyed_hash(&(plan_tag?, untagged), settings)
 }
 
 /// Computes a BLAKE3 hash with the user's secret key. Returns `None` if the user has no state
 /// directory or the key cannot be loaded.
-fn keyed_hash(message: &impl serde::Serialize) -> Option<String> {
-    let key = secret_key()?;
+fn keyed_hash(message: &impl serde::Serialize, settings: &Settings) -> Option<String> {
+    let key = secret_key(settings)?;
     let json = serde_json::to_vec(message).ok()?;
     Some(blake3::keyed_hash(&key, &json).to_string())
 }

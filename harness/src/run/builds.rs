@@ -7,7 +7,7 @@ use workloads::Scenario;
 use super::{RunError, nominal_duration_s};
 use crate::prepare::scenario::{NOMINAL_DURATION_S, Preparation};
 use crate::prepare::with_race_detector;
-use crate::program::Program;
+use crate::program::{Program, Settings};
 use crate::supervisor::ClockMode;
 use crate::supervisor::cancellation::Cancellation;
 
@@ -30,6 +30,7 @@ impl<'a> Builds<'a> {
         program: &Program,
         clock: ClockMode,
         stop: &mut Cancellation,
+        settings: &'a Settings,
     ) -> Result<Self, RunError> {
         let mut builds = Self {
             program: program.clone(),
@@ -43,7 +44,7 @@ impl<'a> Builds<'a> {
             stop.start_run(NOMINAL_DURATION_S);
             tokio::select! {
                 biased;
-                result = with_race_detector(program) => match result {
+                result = with_race_detector(program, settings) => match result {
                     Ok(instrumented) => builds.program = instrumented,
                     Err(reason) => builds.warnings.push(format!("{NO_DETECTOR}: {reason}")),
                 },
@@ -58,12 +59,21 @@ impl<'a> Builds<'a> {
 
         let layout = &plan.layout;
         let program = &builds.program;
-        let mut prepared =
-            Preparation::run(scenario, layout, program, clock, detects_races, stop).await?;
+        let mut prepared = Preparation::run(
+            scenario,
+            layout,
+            program,
+            clock,
+            detects_races,
+            stop,
+            settings,
+        )
+        .await?;
         if detects_races && prepared.has_failed() {
             // This releases its entry in the cache.
             drop(prepared);
-            prepared = Preparation::run(scenario, layout, program, clock, false, stop).await?;
+            prepared =
+                Preparation::run(scenario, layout, program, clock, false, stop, settings).await?;
             if !prepared.has_failed() {
                 builds
                     .warnings

@@ -8,7 +8,7 @@ use workloads::{RunOptions, resolve_scenario};
 
 use super::{RunError, RunLocation, RunRequest, run, run_with_probes};
 use crate::driver::virtual_time::Probes;
-use crate::program::Program;
+use crate::program::{Program, Settings};
 use crate::supervisor::ClockMode;
 use crate::supervisor::cancellation::Cancellation;
 
@@ -42,6 +42,7 @@ pub async fn calibrate(
     options: &RunOptions,
     clock: ClockMode,
     stop: &mut Cancellation,
+    settings: &Settings,
 ) -> Result<Option<Timing>, CalibrationError> {
     if clock == ClockMode::Real {
         return Ok(None);
@@ -74,7 +75,14 @@ pub async fn calibrate(
         };
 
         let mut calibrator = Calibrator::default();
-        let verdict = match run(&request, &mut |event| calibrator.on_event(event), stop).await {
+        let verdict = match run(
+            &request,
+            &mut |event| calibrator.on_event(event),
+            stop,
+            settings,
+        )
+        .await
+        {
             Err(RunError::Clock(_)) if clock == ClockMode::Auto => break,
             // The workload does not support these options.
             Err(RunError::Plan(_)) => break,
@@ -98,6 +106,7 @@ pub(crate) async fn profile(
     program: &Program,
     options: &RunOptions,
     stop: &mut Cancellation,
+    settings: &Settings,
 ) -> Result<Profile, CalibrationError> {
     let scratch = tempfile::tempdir().map_err(RunError::Nodes)?;
     let request = RunRequest {
@@ -129,6 +138,7 @@ pub(crate) async fn profile(
         &mut on_event,
         stop,
         &mut probes,
+        settings,
     )
     .await?;
     let duration_s = verdict.stats.virtual_s.unwrap_or_default().max(1.0);

@@ -14,7 +14,6 @@ use super::host::Host;
 use crate::driver::{NodeReport, RunSpec};
 use crate::prepare::scenario::Machine;
 use crate::program::diagnose::{Lack, stop_reason};
-use crate::program::sandbox_policy::{Trust, active_layers};
 
 const FUTURE_CERTIFICATE: &str = "a certificate is not yet valid at the simulated date. Set \
     date = \"today\" in [options], or pass --option date=today";
@@ -70,7 +69,7 @@ impl EndedRun<'_> {
             .faults
             .iter()
             .any(|planned| planned.fault.definition().process_state == ProcessState::Down);
-        let loses_files = has_restarts && active_layers().is_some();
+        let loses_files = has_restarts && self.spec.settings.layers.is_some();
         loses_files.then_some("in real time, a restart empties /tmp and /dev/shm")
     }
 
@@ -90,7 +89,7 @@ impl EndedRun<'_> {
                 return Some(fault);
             }
             // Only a graded program runs on a machine that its author did not set up.
-            if Trust::current().is_graded()
+            if self.spec.settings.trust.is_graded()
                 && let Some(fault) = stop_reason::from_missing_library(status, &node.stderr_tail)
             {
                 return Some(fault);
@@ -106,7 +105,7 @@ impl EndedRun<'_> {
             return (has_default_date && self.reports(Lack::Date)).then_some(FUTURE_CERTIFICATE);
         }
 
-        active_layers()?;
+        self.spec.settings.layers?;
         let is_signaled = |node: &NodeReport| node.exit == Some(ExitStatus::Signal(SIGXFSZ));
         if self.nodes.iter().any(is_signaled) || self.reports(Lack::FileSize) {
             return Some(FILE_TOO_LARGE);

@@ -8,7 +8,7 @@ use results::run_dir::{SCENARIO_FILE, WORKLOAD_FILE};
 use workloads::random::Seed;
 use workloads::{RunOptions, resolve_scenario};
 
-use crate::program::{Program, sandbox_policy};
+use crate::program::{Program, Settings, sandbox_policy};
 
 /// The execution mode of `test` or `grade`. Rerun commands include it because it can change the
 /// verdict.
@@ -53,6 +53,7 @@ pub fn grade_command(
     suite: &str,
     items: &[String],
     flags: &str,
+    settings: &Settings,
 ) -> String {
     let mut command = format!("splitbrain grade {}", shell_quote(suite));
     for id in items {
@@ -68,7 +69,7 @@ pub fn grade_command(
         command += &format!(" --dir {}", quote_path(dir));
     }
 
-    command += &format_seed_and_sandbox(seed);
+    command += &format_seed_and_sandbox(seed, settings);
     if let Some(program) = program {
         command += &format_program_args(&program.args);
     }
@@ -77,8 +78,8 @@ pub fn grade_command(
 
 /// Returns the `splitbrain replay` command for the run in `directory`, with the sandbox flags.
 #[must_use]
-pub fn replay_command(directory: &Path) -> String {
-    results::run_dir::replay_command(directory) + &sandbox_policy::format_flags()
+pub fn replay_command(directory: &Path, settings: &Settings) -> String {
+    results::run_dir::replay_command(directory) + &sandbox_policy::format_flags(settings)
 }
 
 /// Returns the `splitbrain test` command that repeats a run, with a flag for each non-default
@@ -93,6 +94,7 @@ pub fn test_command(
     options: &RunOptions,
     mode: ExecutionMode,
     run: &Path,
+    settings: &Settings,
 ) -> String {
     let mut command = match options.workload_text.as_deref() {
         Some(text) if workloads::loader::is_scenario_file(text) => {
@@ -120,15 +122,15 @@ pub fn test_command(
     }
 
     command += mode.flag();
-    command += &format_seed_and_sandbox(seed);
+    command += &format_seed_and_sandbox(seed, settings);
     command += &format_program_args(&program.args);
     command
 }
 
 /// Formats `--seed` and the sandbox flags, with a leading space.
-fn format_seed_and_sandbox(seed: Seed) -> String {
+fn format_seed_and_sandbox(seed: Seed, settings: &Settings) -> String {
     let seed = results::seed::display(&seed);
-    format!(" --seed {seed}{}", sandbox_policy::format_flags())
+    format!(" --seed {seed}{}", sandbox_policy::format_flags(settings))
 }
 
 /// Formats `--` and the program's arguments with a leading space, if there are any.
@@ -171,10 +173,11 @@ mod tests {
                 Seed(42),
                 &options,
                 ExecutionMode::Default,
-                Path::new("run")
+                Path::new("run"),
+                &Settings::unsandboxed()
             ),
             "splitbrain test -w broadcast --bin './my node.py' --concurrency 2n --lenient \
-             --nemesis partition,kill --time-limit 20 --seed 42 -- -v \"it's\""
+             --nemesis partition,kill --time-limit 20 --seed 42 --sandbox off -- -v \"it's\""
         );
     }
 }

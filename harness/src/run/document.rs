@@ -17,7 +17,7 @@ use super::clock::Reproducibility;
 use super::command::{ExecutionMode, replay_command, test_command};
 use super::setup;
 use crate::driver;
-use crate::program::Program;
+use crate::program::{Program, Settings};
 
 /// The results of a finished run, from which its verdict document is built.
 pub(super) struct FinishedRun {
@@ -41,6 +41,7 @@ pub(super) fn write_verdict(
     directory: &RunDir,
     program: &Program,
     mut run: FinishedRun,
+    settings: &Settings,
 ) -> VerdictDocument {
     let report = run.outcome.report;
     let base = base_verdict(directory, report.checks, run.recording, run.circumstances);
@@ -68,13 +69,20 @@ pub(super) fn write_verdict(
         level: run.reproducibility.level,
         level_reasons: run.reproducibility.level_reasons,
         warnings: run.warnings,
-        confinement: crate::program::sandbox_policy::current_sandbox_info(has_network),
+        confinement: crate::program::sandbox_policy::current_sandbox_info(has_network, settings),
         replayable,
         replay: if replayable {
-            replay_command(directory.path())
+            replay_command(directory.path(), settings)
         } else {
             let mode = ExecutionMode::from(run.reproducibility.mode);
-            test_command(program, plan.seed, &plan.options, mode, directory.path())
+            test_command(
+                program,
+                plan.seed,
+                &plan.options,
+                mode,
+                directory.path(),
+                settings,
+            )
         },
         options: plan.options.to_fields().into(),
         stats: Stats {
@@ -93,9 +101,9 @@ pub(super) fn write_verdict(
     };
 
     add_evidence(&mut document, run.stacks, &run.switches);
-    setup::describe(&mut document, plan, scenario);
+    setup::describe(&mut document, plan, scenario, settings);
     if let Some(project) = &program.cluster_dir {
-        super::source_lines::quote(&mut document, project);
+        super::source_lines::quote(&mut document, project, settings);
     }
 
     save_verdict(&mut document, directory);

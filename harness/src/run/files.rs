@@ -10,7 +10,7 @@ use super::clock::SelectedClock;
 use super::host::Host;
 use super::{RunLocation, auth_tag, document, environment, plan_file};
 use crate::driver::RunSpec;
-use crate::program::Program;
+use crate::program::{Program, Settings};
 
 /// The environment of a run in progress, with the tag of its stored plan.
 pub(super) struct RunEnvironment {
@@ -20,9 +20,9 @@ pub(super) struct RunEnvironment {
 
 impl RunEnvironment {
     /// Updates the tag of the document, and writes it.
-    fn save(&mut self, directory: &RunDir) -> Result<(), RunDirError> {
+    fn save(&mut self, directory: &RunDir, settings: &Settings) -> Result<(), RunDirError> {
         self.document.auth_tag =
-            auth_tag::environment_tag(self.plan_tag.as_deref(), &self.document);
+            auth_tag::environment_tag(self.plan_tag.as_deref(), &self.document, settings);
         directory.write_environment(&self.document)
     }
 }
@@ -35,6 +35,7 @@ pub(super) fn create_run_dir(
     location: &RunLocation,
     program: &Program,
     clock: &SelectedClock,
+    settings: &Settings,
 ) -> Result<(RunDir, Option<RunEnvironment>), RunDirError> {
     let directory = match location {
         RunLocation::Exact(path) | RunLocation::Unabridged(path) => RunDir::create_at(path)?,
@@ -44,7 +45,7 @@ pub(super) fn create_run_dir(
         }
     };
 
-    let plan = plan_file::to_portable(plan);
+    let plan = plan_file::to_portable(plan, settings);
     directory.write_plan(&plan)?;
     // The workload also has its own file, which people read and rerun commands name.
     if let Some(text) = &plan.options.workload_text {
@@ -62,9 +63,9 @@ pub(super) fn create_run_dir(
     }
 
     let mut document = match clock {
-        SelectedClock::Virtual(_) => environment::capture_virtual_time(program),
+        SelectedClock::Virtual(_) => environment::capture_virtual_time(program, settings),
         SelectedClock::Real(_) => {
-            environment::capture_real_time(program, &directory.path().join(NODES_DIR))
+            environment::capture_real_time(program, &directory.path().join(NODES_DIR), settings)
         }
     };
     document.parent_dir = directory.parent_dir();
@@ -73,7 +74,7 @@ pub(super) fn create_run_dir(
         document,
         plan_tag: plan.auth_tag,
     };
-    environment.save(&directory)?;
+    environment.save(&directory, settings)?;
     Ok((directory, Some(environment)))
 }
 
@@ -94,7 +95,7 @@ pub(super) fn complete_run_dir(
         environment.document.aliases = world.aliases().real_paths();
         let cluster_dir = program.cluster_dir.as_deref();
         environment::add_opened_files(&mut environment.document, world, spec, cluster_dir);
-        if let Err(error) = environment.save(directory) {
+        if let Err(error) = environment.save(directory, spec.settings) {
             warnings.push(error.to_string());
         }
     }

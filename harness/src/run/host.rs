@@ -17,6 +17,7 @@ use super::clock::{Reproducibility, SelectedClock};
 use crate::driver::real_time::Proxy;
 use crate::driver::{NodeReport, RunSpec, StopHandle, WorkDirs, real_time, virtual_time};
 use crate::prepare::scenario::Machine;
+use crate::program::Settings;
 use crate::supervisor::kill_strays;
 
 /// The machine that the programs of a run see.
@@ -33,11 +34,12 @@ impl Host {
         clock: SelectedClock,
         plan: &Plan,
         nodes_dir: &Path,
+        settings: &Settings,
     ) -> io::Result<Self> {
         std::fs::create_dir_all(nodes_dir)?;
         match clock {
             SelectedClock::Virtual(world) => {
-                let work_dirs = WorkDirs::acquire(nodes_dir, plan)?;
+                let work_dirs = WorkDirs::acquire(nodes_dir, plan, settings)?;
                 Ok(Self::Virtual(world, work_dirs))
             }
             SelectedClock::Real(reason) => {
@@ -63,7 +65,7 @@ impl Host {
                 Self::Real(_, proxy) => {
                     let proxy = proxy.take().expect("a host executes one run");
                     let result = real_time::run(spec, *proxy, sink, &mut stop).await;
-                    kill_strays();
+                    kill_strays(spec.settings);
                     result
                 }
             };

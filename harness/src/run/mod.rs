@@ -57,7 +57,7 @@ use workloads::{Event, LoadError, RunOptions, resolve_scenario, resolve_workload
 use crate::driver::virtual_time::Probes;
 use crate::driver::{RunSpec, StopHandle, in_process};
 use crate::prepare::scenario::{InstallError, LargeInputs, NOMINAL_DURATION_S, Preparation};
-use crate::program::{Program, program_argv};
+use crate::program::{Program, Settings, program_argv};
 use crate::supervisor::cancellation::Cancellation;
 use crate::supervisor::{ClockMode, NodeLimits};
 use builds::Builds;
@@ -162,6 +162,7 @@ pub async fn run(
     request: &RunRequest,
     watcher: EventCallback<'_>,
     stop: &mut Cancellation,
+    settings: &Settings,
 ) -> Result<VerdictDocument, RunError> {
     let plan = request.to_plan()?;
     let RunRequest {
@@ -170,9 +171,9 @@ pub async fn run(
         clock,
         ..
     } = request;
-    let verdict = run_plan(&plan, program, location, *clock, watcher, stop).await?;
+    let verdict = run_plan(&plan, program, location, *clock, watcher, stop, settings).await?;
     if request.verify {
-        return verify::verify_determinism(&plan, program, verdict, stop).await;
+        return verify::verify_determinism(&plan, program, verdict, stop, settings).await;
     }
     Ok(verdict)
 }
@@ -189,10 +190,20 @@ pub async fn run_plan(
     clock: ClockMode,
     watcher: EventCallback<'_>,
     stop: &mut Cancellation,
+    settings: &Settings,
 ) -> Result<VerdictDocument, RunError> {
     let mut probes = Probes::default();
-    let (verdict, _milestones) =
-        run_with_probes(plan, program, location, clock, watcher, stop, &mut probes).await?;
+    let (verdict, _milestones) = run_with_probes(
+        plan,
+        program,
+        location,
+        clock,
+        watcher,
+        stop,
+        &mut probes,
+        settings,
+    )
+    .await?;
     Ok(verdict)
 }
 
@@ -205,9 +216,10 @@ pub(crate) fn run_with_probes<'a>(
     watcher: EventCallback<'a>,
     stop: &'a mut Cancellation,
     probes: &'a mut Probes,
+    settings: &'a Settings,
 ) -> BoxFuture<'a, Result<(VerdictDocument, Milestones), RunError>> {
     Box::pin(execute(
-        plan, program, location, clock, watcher, stop, probes,
+        plan, program, location, clock, watcher, stop, probes, settings,
     ))
 }
 
@@ -233,13 +245,14 @@ async fn execute(
     watcher: EventCallback<'_>,
     stop: &mut Cancellation,
     probes: &mut Probes,
+    settings: &Settings,
 ) -> Result<(VerdictDocument, Milestones), RunError> {
     let scenario = resolve_scenario(&plan.options)?;
     let length_s = nominal_duration_s(plan);
     let start_time = Instant::now();
 
     // Builds come first, because selecting virtual time ties this process to one CPU.
-    let builds = Builds::run(plan, scenario, program, clock, stop).await?;
+    let builds = Builds::run(plan, scenario, program, clock, stop, settings).await?;
 
     let build = builds.scenario;
     let mut cause = builds.stop_reason;
@@ -250,11 +263,12 @@ async fn execute(
         .unwrap_or_default();
 
     let (directory, environment) =
-        files::create_run_dir(plan, scenario, location, program, &selected_clock)?;
+        files::create_run_dir(plan, scenario, location, program, &selected_clock, settings)?;
     let nodes_dir = directory.path().join(NODES_DIR);
     let mut recorder = EventWriter::create(&directory)?;
-    let mut host = Host::open(selected_clock, plan, &nodes_dir).await?;
+    let mut host = Host::open(selected_clock, plan, &nodes_dir, settings).await?;
     let mut spec = RunSpec {
+        settings,
         plan,
         scenario,
         programs: vec![builds.program; plan.layout.ids.len()],
@@ -305,7 +319,8 @@ async fn execute(
         reproducibility: host.reproducibility(plan).with_reasons(level_reasons),
     };
 
-    let mut verdict = document::write_verdict(plan, scenario, &directory, program, result);
+    let mut verdict =
+        document::write_verdict(plan, scenario, &directory, program, result, settings);
     if !matches!(location, RunLocation::Unabridged(_)) {
         inputs.remove_unchanged();
         host.trim_files(directory.path());

@@ -12,8 +12,8 @@ use workloads::event::RUN_FORMAT;
 use workloads::syntax::FileErrors;
 
 use super::auth_tag::{plan_tag, stored_plan_tag};
-use crate::program::sandbox_policy::{Trust, is_shared};
-use crate::program::{Program, split_entry};
+use crate::program::sandbox_policy::is_shared;
+use crate::program::{Program, Settings, split_entry};
 
 /// An error from opening a recorded run or a plan.
 #[derive(Debug, thiserror::Error)]
@@ -63,7 +63,7 @@ impl OpenRunError {
 }
 
 /// Returns the plan as it is stored: with its tag, and without the path of the checkout.
-pub(super) fn to_portable(plan: &Plan) -> Plan {
+pub(super) fn to_portable(plan: &Plan, settings: &Settings) -> Plan {
     let mut plan = plan.clone();
     if let Ok(cwd) = std::env::current_dir()
         && !is_shared(&cwd)
@@ -81,8 +81,8 @@ pub(super) fn to_portable(plan: &Plan) -> Plan {
         }
     }
 
-    plan.is_graded = Trust::current().is_graded();
-    plan.auth_tag = stored_plan_tag(&plan);
+    plan.is_graded = settings.trust.is_graded();
+    plan.auth_tag = stored_plan_tag(&plan, settings);
     plan
 }
 
@@ -170,8 +170,8 @@ fn holds_program_files(dir: &Path) -> bool {
 }
 
 /// Returns whether the plan's tag shows that the current user has run exactly this plan.
-pub(crate) fn is_own(plan: &Plan) -> bool {
-    plan.auth_tag.is_some() && plan.auth_tag == plan_tag(plan)
+pub(crate) fn is_own(plan: &Plan, settings: &Settings) -> bool {
+    plan.auth_tag.is_some() && plan.auth_tag == plan_tag(plan, settings)
 }
 
 /// Returns the program that a plan names.

@@ -6,6 +6,7 @@ use workloads::checks::RunChecks;
 use workloads::resolve_scenario;
 
 use super::{RunError, is_independent_of_events};
+use crate::program::Settings;
 use crate::run::recorded_run::RecordedRun;
 
 /// Runs the workload's checks on the events of a recorded run. The result equals the recorded
@@ -17,12 +18,13 @@ use crate::run::recorded_run::RecordedRun;
 pub fn recheck(
     recorded: &RecordedRun,
     verdict: &VerdictDocument,
+    settings: &Settings,
 ) -> Result<VerdictDocument, RunError> {
     let RecordedRun {
         directory, plan, ..
     } = recorded;
     let scenario = resolve_scenario(&plan.options)?;
-    let launcher = recorded.model_launcher();
+    let launcher = recorded.model_launcher(settings);
     let mut checks =
         RunChecks::with_model_launcher(scenario, &plan.options, &plan.layout, launcher);
     for event in EventReader::open(directory)? {

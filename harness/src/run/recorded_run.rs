@@ -12,10 +12,9 @@ use workloads::{ModelLaunchError, ModelLauncher};
 use super::auth_tag::environment_tag;
 use super::plan_file;
 pub use super::plan_file::OpenRunError;
-use crate::prepare::custom_model;
 use crate::program::environment::RecordedVariables;
 use crate::program::sandbox_policy::SandboxFactory;
-use crate::program::{Program, split_entry};
+use crate::program::{Program, Settings, split_entry};
 
 /// A run that was loaded from its run directory.
 #[derive(Debug, Clone)]
@@ -117,7 +116,7 @@ impl RecordedRun {
 
     /// Returns the recorded program and its arguments, with absolute paths.
     #[must_use]
-    pub fn program(&self) -> Program {
+    pub fn program(&self, settings: &Settings) -> Program {
         let mut program = plan_file::program(&self.plan);
         let dir = self.project_dir();
 
@@ -130,7 +129,7 @@ impl RecordedRun {
         {
             program.bin = executable;
         }
-        let mut program = program.to_absolute(&dir);
+        let mut program = program.to_absolute(&dir, settings);
         for path in program.cluster_dir.iter_mut().chain([&mut program.bin]) {
             if let Some(moved) = self.find_moved_submission(path) {
                 *path = moved;
@@ -172,9 +171,9 @@ impl RecordedRun {
 
     /// Returns the environment variables for a replay. Those of another user apply only if programs
     /// here can read the runtimes that they selected.
-    pub(crate) fn variables(&self) -> Option<RecordedVariables> {
-        let is_own = self.is_recorded_by_current_user();
-        if !is_own && !self.are_runtimes_readable() {
+    pub(crate) fn variables(&self, settings: &Settings) -> Option<RecordedVariables> {
+        let is_own = self.is_recorded_by_current_user(settings);
+        if !is_own && !self.are_runtimes_readable(settings) {
             return None;
         }
 
@@ -196,9 +195,9 @@ impl RecordedRun {
     }
 
     /// Returns whether programs here can read the run's installed libraries and interpreters.
-    fn are_runtimes_readable(&self) -> bool {
+    fn are_runtimes_readable(&self, settings: &Settings) -> bool {
         let nodes_dir = self.directory.path().join(NODES_DIR);
-        let sandbox = SandboxFactory::new(&self.program(), &nodes_dir);
+        let sandbox = SandboxFactory::new(&self.program(settings), &nodes_dir, settings);
         let environment = &self.environment;
         let interpreters = environment
             .program
@@ -239,17 +238,19 @@ impl RecordedRun {
     /// Returns true if the run's MACs show that the current user recorded it with exactly this
     /// plan, workload, scenario and environment.
     #[must_use]
-    pub fn is_recorded_by_current_user(&self) -> bool {
-        let expected = environment_tag(self.plan.auth_tag.as_deref(), &self.environment);
-        plan_file::is_own(&self.plan) && expected.is_some() && self.environment.auth_tag == expected
+    pub fn is_recorded_by_current_user(&self, settings: &Settings) -> bool {
+        let expected = environment_tag(self.plan.auth_tag.as_deref(), &self.environment, settings);
+        plan_file::is_own(&self.plan, settings)
+            && expected.is_some()
+            && self.environment.auth_tag == expected
     }
 
     /// Returns the launcher for commands that only read the run. A foreign run starts no model.
-    pub(crate) fn model_launcher(&self) -> ModelLauncher {
-        if self.is_recorded_by_current_user() {
-            return custom_model::launch;
+    pub(crate) fn model_launcher<'a>(&self, settings: &'a Settings) -> &'a dyn ModelLauncher {
+        if self.is_recorded_by_current_user(settings) {
+            return settings;
         }
-        |path| Err(ModelLaunchError::ForeignRun(path.to_owned()))
+        &|path: &str| Err(ModelLaunchError::ForeignRun(path.to_owned()))
     }
 
     /// Returns true if the run used real time, and is therefore not exactly reproducible.

@@ -8,6 +8,7 @@ use results::run_dir::{RunDir, link_tree};
 
 use super::recorded_run::RecordedRun;
 use super::{RunLocation, RunRequest, auth_tag, plan_file, recheck, replay_command};
+use crate::program::Settings;
 
 /// Creates the run of `request` from `earlier`, if their requests differ only in what is checked.
 /// Returns `None` if the run must be executed, which is also the remedy for any error.
@@ -15,6 +16,7 @@ pub(crate) fn reuse_run(
     earlier_request: &RunRequest,
     earlier: &VerdictDocument,
     request: &RunRequest,
+    settings: &Settings,
 ) -> Option<VerdictDocument> {
     let RunLocation::Exact(dir) = &request.location else {
         return None;
@@ -28,9 +30,12 @@ pub(crate) fn reuse_run(
     }
 
     let mut recorded = RecordedRun::open(Path::new(&earlier.run_dir)).ok()?;
-    recorded.plan = plan_file::to_portable(&request.to_plan().ok()?);
-    recorded.environment.auth_tag =
-        auth_tag::environment_tag(recorded.plan.auth_tag.as_deref(), &recorded.environment);
+    recorded.plan = plan_file::to_portable(&request.to_plan().ok()?, settings);
+    recorded.environment.auth_tag = auth_tag::environment_tag(
+        recorded.plan.auth_tag.as_deref(),
+        &recorded.environment,
+        settings,
+    );
 
     let mut verdict = earlier.clone();
     if earlier_request.options != request.options {
@@ -38,7 +43,7 @@ pub(crate) fn reuse_run(
         if earlier.verdict != Verdict::Valid {
             return None;
         }
-        verdict = recheck(&recorded, earlier).ok()?;
+        verdict = recheck(&recorded, earlier, settings).ok()?;
         if verdict.verdict != Verdict::Valid {
             return None;
         }
@@ -46,13 +51,18 @@ pub(crate) fn reuse_run(
 
     verdict.options = request.options.to_fields().into();
     verdict.run_dir = dir.to_string_lossy().into_owned();
-    verdict.replay = replay_command(dir);
-    write_copy(recorded, &verdict, dir)?;
+    verdict.replay = replay_command(dir, settings);
+    write_copy(recorded, &verdict, dir, settings)?;
     Some(verdict)
 }
 
 /// Links the files of a run into `dir`, and replaces its documents.
-fn write_copy(recorded: RecordedRun, verdict: &VerdictDocument, dir: &Path) -> Option<()> {
+fn write_copy(
+    recorded: RecordedRun,
+    verdict: &VerdictDocument,
+    dir: &Path,
+    settings: &Settings,
+) -> Option<()> {
     let RecordedRun {
         directory,
         plan,
@@ -63,7 +73,8 @@ fn write_copy(recorded: RecordedRun, verdict: &VerdictDocument, dir: &Path) -> O
     // The plan comes first, because it marks the directory as a run that may be replaced.
     copy.write_plan(&plan).ok()?;
     environment.parent_dir = copy.parent_dir();
-    environment.auth_tag = auth_tag::environment_tag(plan.auth_tag.as_deref(), &environment);
+    environment.auth_tag =
+        auth_tag::environment_tag(plan.auth_tag.as_deref(), &environment, settings);
     copy.write_environment(&environment).ok()?;
     copy.write_verdict(verdict).ok()?;
     link_tree(directory.path(), dir).ok()

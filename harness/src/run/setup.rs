@@ -12,19 +12,23 @@ use workloads::Scenario;
 use workloads::scenario::Variables;
 
 use crate::prepare::scenario::package_versions;
+use crate::program::Settings;
 
 /// Limit on the processes whose commands are listed.
 const MAX_COMMANDS: usize = 12;
 
 /// Adds the setup to a failed run. That of a graded run may be the teacher's secret.
-pub(super) fn describe(document: &mut VerdictDocument, plan: &Plan, scenario: &Scenario) {
-    if document.verdict != Verdict::Invalid
-        || crate::program::sandbox_policy::Trust::current().is_graded()
-    {
+pub(super) fn describe(
+    document: &mut VerdictDocument,
+    plan: &Plan,
+    scenario: &Scenario,
+    settings: &Settings,
+) {
+    if document.verdict != Verdict::Invalid || settings.trust.is_graded() {
         return;
     }
 
-    let versions = package_versions(scenario);
+    let versions = package_versions(scenario, settings);
     if plan.simulates_disks() && !versions.is_empty() {
         let text = format!("Versions: {}.", versions.join(", "));
         for anomaly in document

@@ -7,8 +7,8 @@ use results::VerdictDocument;
 use results::untrusted::UntrustedDir;
 use walkdir::WalkDir;
 
+use crate::program::Settings;
 use crate::program::files::is_own_code;
-use crate::program::sandbox_policy::Trust;
 
 const MAX_SEARCHED_ENTRIES: usize = 20_000;
 const MAX_SOURCE_BYTES: u64 = 1 << 20;
@@ -16,8 +16,8 @@ const MAX_LINE_CHARS: usize = 200;
 
 /// Starts the explanation of each failed test with its line from `project`. The files of a graded
 /// run may be the teacher's secret.
-pub(super) fn quote(document: &mut VerdictDocument, project: &Path) {
-    if Trust::current().is_graded() {
+pub(super) fn quote(document: &mut VerdictDocument, project: &Path, settings: &Settings) {
+    if settings.trust.is_graded() {
         return;
     }
 

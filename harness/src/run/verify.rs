@@ -12,7 +12,7 @@ use results::{RunDir, VerdictDocument};
 use super::diff::journal::{Comparison, compare_runs};
 use super::diff::summary::format_summary;
 use super::{ExecutionMode, RunError, RunLocation, log_paths, run_plan, test_command};
-use crate::program::Program;
+use crate::program::{Program, Settings};
 use crate::supervisor::ClockMode;
 use crate::supervisor::cancellation::Cancellation;
 
@@ -44,6 +44,7 @@ pub(super) async fn verify_determinism(
     program: &Program,
     verdict: VerdictDocument,
     stop: &mut Cancellation,
+    settings: &Settings,
 ) -> Result<VerdictDocument, RunError> {
     if !verdict.is_complete() {
         return Ok(verdict);
@@ -62,6 +63,7 @@ pub(super) async fn verify_determinism(
         ClockMode::Virtual,
         &mut |_| {},
         stop,
+        settings,
     )
     .await?;
     if !second_verdict.is_complete() || second_verdict.circumstances.error.is_some() {
@@ -94,6 +96,7 @@ pub(super) async fn verify_determinism(
             &plan.options,
             ExecutionMode::Verified,
             first.path(),
+            settings,
         );
     }
 

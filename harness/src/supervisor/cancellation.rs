@@ -12,7 +12,7 @@ use workloads::RunOptions;
 use crate::os::deadline;
 
 /// Wall-clock and CPU time limits for runs, from the command line.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy, Default, serde::Serialize, serde::Deserialize)]
 pub struct RunLimits {
     /// Maximum wall-clock time of a run, in seconds.
     pub wall_limit_s: Option<u64>,

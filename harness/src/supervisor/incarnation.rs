@@ -135,8 +135,11 @@ impl Incarnation {
         let dir = shared.program(node).dir.as_deref();
         // Builds and cluster servers also write to their source directory, which is slower to walk.
         let (interval, max_bytes) = match dir {
-            Some(_) => (CPU_POLL_INTERVAL, BUILD_DISK_FACTOR * disk_limit_bytes()),
-            None => (DISK_POLL_INTERVAL, disk_limit_bytes()),
+            Some(_) => (
+                CPU_POLL_INTERVAL,
+                BUILD_DISK_FACTOR * disk_limit_bytes(&shared.settings),
+            ),
+            None => (DISK_POLL_INTERVAL, disk_limit_bytes(&shared.settings)),
         };
 
         loop {
@@ -152,11 +155,11 @@ impl Incarnation {
             }
             let pids = self.pids(&table);
             if let Some(dir) = dir
-                && let Some(limit) = exceeded_disk_limit(dir, &pids, max_bytes)
+                && let Some(limit) = exceeded_disk_limit(dir, &pids, max_bytes, &shared.settings)
             {
                 return limit;
             }
-            if let Some(limit) = exceeded_disk_limit(&home, &pids, max_bytes) {
+            if let Some(limit) = exceeded_disk_limit(&home, &pids, max_bytes, &shared.settings) {
                 return limit;
             }
             if let Some(limit) = shared.sandboxes[node].exceeded_memory_limit(&pids) {
@@ -274,10 +277,10 @@ async fn spawn_serially(
 
 fn spawn(shared: &SharedState, node: usize) -> Result<(Child, Pid), StartError> {
     let program = shared.program(node);
-    program.validate()?;
+    program.validate(&shared.settings)?;
     let child = build_command(shared, node)
         .and_then(|mut command| command.spawn())
-        .map_err(|error| program.diagnose(&error))?;
+        .map_err(|error| program.diagnose(&error, &shared.settings))?;
 
     match child.id().and_then(|pid| i32::try_from(pid).ok()) {
         Some(pid) => Ok((child, Pid::from_raw(pid))),
@@ -297,7 +300,7 @@ fn build_command(shared: &SharedState, node: usize) -> io::Result<Command> {
     command
         .args(program.all_args())
         .env_clear()
-        .envs(program_environment(program, &home))
+        .envs(program_environment(program, &home, &shared.settings))
         .env(assertions::ENV_VAR, assertions::path(program, &home, node))
         .env(MARKER_ENV_VAR, shared.marker(node))
         .current_dir(directory)

@@ -38,8 +38,8 @@ use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::task::JoinHandle;
 
 use crate::os;
-use crate::program::Program;
 use crate::program::sandbox_policy::{SandboxFactory, discard_large_dir};
+use crate::program::{Program, Settings};
 pub use clock_mode::ClockMode;
 use event::EventSender;
 pub use event::{LineBatch, NodeEvent, NodeEventKind, ProcessExit};
@@ -64,6 +64,7 @@ pub struct Supervisor {
 
 /// State that is shared by all incarnations of all nodes.
 struct SharedState {
+    settings: Settings,
     /// The program and the sandbox of each node.
     sandboxes: Vec<Arc<SandboxFactory>>,
     nodes_dir: PathBuf,
@@ -101,6 +102,7 @@ impl Supervisor {
         node_ids: &[String],
         limits: NodeLimits,
         events: mpsc::Sender<NodeEvent>,
+        settings: &Settings,
     ) -> io::Result<Self> {
         // Becoming a subreaper fails under qemu-user. Only daemonized children then escape cleanup,
         // and `doctor` reports that.
@@ -124,7 +126,7 @@ impl Supervisor {
         }
 
         let sandboxes = SandboxFactory::per_node(programs, |program| {
-            SandboxFactory::new(&program.to_absolute(&cwd), &nodes_dir)
+            SandboxFactory::new(&program.to_absolute(&cwd, settings), &nodes_dir, settings)
         });
 
         Ok(Self {
@@ -132,6 +134,7 @@ impl Supervisor {
             events,
             closing: watch::Sender::new(false),
             shared: Arc::new(SharedState {
+                settings: settings.clone(),
                 sandboxes,
                 nodes_dir,
                 limits,
@@ -308,7 +311,7 @@ impl Drop for Supervisor {
                 // The program works elsewhere, so `home` holds only temporary files.
                 let _ = results::run_dir::remove_tree(&home);
             } else {
-                discard_large_dir(&home);
+                discard_large_dir(&home, self.shared.settings.trust);
             }
         }
     }

@@ -34,7 +34,7 @@ use nix::unistd::{Pid, getpid};
 use super::process_cache::ProcessTableCache;
 use super::process_table::ProcessTable;
 use crate::os::ProcessInfo;
-use crate::program::sandbox_policy::WorkerSettings;
+use crate::program::Settings;
 
 /// Maximum time to wait for a process that cannot be killed (stuck in the kernel).
 const SWEEP_TIMEOUT: Duration = Duration::from_secs(2);
@@ -204,8 +204,10 @@ pub(crate) fn kill_descendants(ancestor: Pid) {
 
 /// Kills the processes that have escaped from a finished build or run. This applies only to a
 /// confined worker, which runs one of those at a time.
-pub(crate) fn kill_strays() {
-    if WorkerSettings::current().is_some_and(WorkerSettings::may_leave_strays) {
+pub(crate) fn kill_strays(settings: &Settings) {
+    // No process outlives its PID namespace.
+    let has_namespaces = settings.layers.is_some_and(|layers| layers.namespaces);
+    if settings.worker.is_some() && !has_namespaces {
         kill_descendants(getpid());
     }
 }

@@ -26,10 +26,10 @@ pub(crate) fn spawn(
 ) -> Result<(), StartError> {
     let program = &factory.program;
     let directory = program.dir.as_deref().unwrap_or(node_dir);
-    program.validate()?;
+    program.validate(&factory.settings)?;
     let sandbox = factory
         .create(directory)
-        .map_err(|error| program.diagnose(&error))?;
+        .map_err(|error| program.diagnose(&error, &factory.settings))?;
 
     let bin = to_c_string(program.bin.as_os_str());
     let mut args = vec![bin.clone()];
@@ -37,7 +37,7 @@ pub(crate) fn spawn(
         args.push(to_c_string(OsStr::new(&arg)));
     }
 
-    let mut environment = program_environment(program, STABLE_CWD_PATH.as_ref());
+    let mut environment = program_environment(program, STABLE_CWD_PATH.as_ref(), &factory.settings);
     let assertions_file = assertions::path(program, node_dir, node);
     environment.insert(assertions::ENV_VAR.to_owned(), assertions_file.into());
     let mut env = Vec::new();
@@ -55,9 +55,11 @@ pub(crate) fn spawn(
         stderr: None,
         sandbox,
     };
-    world.limit_memory(memory_limit_bytes());
+    world.limit_memory(memory_limit_bytes(&factory.settings));
     world.start(node, &command).map_err(|error| match error {
-        vtime::Error::Start { errno, .. } => program.diagnose(&io::Error::from_raw_os_error(errno)),
+        vtime::Error::Start { errno, .. } => {
+            program.diagnose(&io::Error::from_raw_os_error(errno), &factory.settings)
+        }
         vtime::Error::Setup { .. } | vtime::Error::Unavailable { .. } => StartError::HostFailure {
             reason: error.to_string(),
         },
@@ -74,14 +76,18 @@ pub(crate) fn exceeded_limit(
 ) -> Option<ResourceLimit> {
     // The directory of a cluster's program also holds its sources and build output.
     let (dir, max_bytes) = match &factory.program.dir {
-        Some(dir) => (dir.as_path(), BUILD_DISK_FACTOR * disk_limit_bytes()),
-        None => (node_dir, disk_limit_bytes()),
+        Some(dir) => (
+            dir.as_path(),
+            BUILD_DISK_FACTOR * disk_limit_bytes(&factory.settings),
+        ),
+        None => (node_dir, disk_limit_bytes(&factory.settings)),
     };
     if world.cpu_time(node) >= max_time {
         return Some(ResourceLimit::Cpu(max_time));
     }
     let pids: Vec<_> = world.pids(node).into_iter().map(Pid::from_raw).collect();
-    exceeded_disk_limit(dir, &pids, max_bytes).or_else(|| factory.exceeded_memory_limit(&pids))
+    exceeded_disk_limit(dir, &pids, max_bytes, &factory.settings)
+        .or_else(|| factory.exceeded_memory_limit(&pids))
 }
 
 /// Returns the reason for stopping a run after a failure of its world.

@@ -11,24 +11,20 @@ use std::time::Duration;
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use results::run_dir::tree_entries;
-use serde::{Deserialize, Serialize};
 
 use super::cgroup::Cgroup;
 use super::headroom::Headroom;
-use super::inputs;
-use super::inputs::Inputs;
 use crate::driver::WorkDirs;
 use crate::driver::real_time::port_lock_dir;
 use crate::os;
 use crate::os::configure_pre_exec;
 use crate::prepare::build::{GoCaches, private_cache};
 use crate::prepare::custom_model;
-use crate::prepare::custom_model::BuiltModels;
-use crate::program::environment::{self, RecordedVariables};
-use crate::program::fingerprint::{binary_hash, inherit_binary_hash};
-use crate::program::sandbox_policy::{WorkerAccess, WorkerSettings};
-use crate::program::{require_utf8_dirs, sandbox_policy};
-use crate::run::auth_tag::{self, SecretKey};
+use crate::program::fingerprint::binary_hash;
+use crate::program::sandbox_policy::{Trust, WorkerAccess};
+use crate::program::settings::WorkerSettings;
+use crate::program::{Settings, require_utf8_dirs, sandbox_policy};
+use crate::run::auth_tag;
 use crate::run::environment::machine;
 use crate::supervisor::{ProcessTable, kill_descendants};
 
@@ -62,33 +58,6 @@ pub(crate) enum WorkerLimit {
     Headroom,
 }
 
-/// The state of the parent that a confined worker cannot read from the disk.
-#[derive(Serialize, Deserialize)]
-pub(super) struct Inheritance {
-    settings: WorkerSettings,
-    variables: RecordedVariables,
-    inputs: Inputs,
-    binary_hash: Option<[u8; blake3::OUT_LEN]>,
-    models: BuiltModels,
-    key: Option<SecretKey>,
-    privileges: Vec<String>,
-}
-
-impl Inheritance {
-    /// Adopts the state in the worker.
-    pub(super) fn install(self) {
-        self.settings.install();
-        if let Some(hash) = self.binary_hash {
-            inherit_binary_hash(hash.into());
-        }
-        environment::restore_environment(&self.variables);
-        inputs::inherit(self.inputs);
-        custom_model::inherit(self.models);
-        auth_tag::inherit_key(self.key);
-        machine::inherit_privileges(self.privileges);
-    }
-}
-
 /// The resources of one confined worker.
 pub(super) struct Confinement {
     /// It is counted in polls, so that suspending the parent does not use it up.
@@ -108,24 +77,31 @@ pub(super) struct Confinement {
 }
 
 impl Confinement {
-    /// Confines `command` to `access` and to directories of its own.
+    /// Confines `command` to `access` and to directories of its own. Turns the `settings` of this
+    /// process into those of the worker.
     pub(super) fn new(
         command: &mut Command,
         access: &WorkerAccess,
-    ) -> io::Result<(Self, Inheritance)> {
+        settings: &mut Settings,
+    ) -> io::Result<Self> {
         require_utf8_dirs(&access.writable)?;
-        let scratch = WorkDirs::acquire_empty()?;
-        let settings = WorkerSettings::new(
-            scratch.root().to_owned(),
-            private_cache(&(&access.readable, &access.uploads))?,
-        );
-        let models = custom_model::build_approved().clone();
+        let scratch = WorkDirs::acquire_empty(settings)?;
+        let worker = WorkerSettings {
+            scratch_dir: scratch.root().to_owned(),
+            cache_dir: private_cache(&(&access.readable, &access.uploads))?,
+            binary_hash: binary_hash(settings).ok().map(Into::into),
+            models: custom_model::build_approved(settings),
+            key: auth_tag::secret_key(settings),
+            privileges: machine::privileges(settings),
+        };
 
         let mut access = access.clone();
-        access.programs.extend(models.values().flatten().cloned());
+        access
+            .programs
+            .extend(worker.models.values().flatten().cloned());
         access
             .writable
-            .extend([settings.scratch_dir.clone(), settings.cache_dir.clone()]);
+            .extend([worker.scratch_dir.clone(), worker.cache_dir.clone()]);
         let own_dirs = access.writable.clone();
         // Only clusters in real time need the locks, and they report the error.
         if let Ok(dir) = port_lock_dir() {
@@ -137,18 +113,18 @@ impl Confinement {
 
         // A submission that could exhaust the machine's memory could pass as its victim.
         let machine_share = os::machine_memory_bytes().map_or(u64::MAX, |bytes| bytes / 4 * 3);
-        let max_memory_bytes =
-            machine_share.min(BASE_BYTES + MEMORY_FACTOR * sandbox_policy::memory_limit_bytes());
+        let max_memory_bytes = machine_share
+            .min(BASE_BYTES + MEMORY_FACTOR * sandbox_policy::memory_limit_bytes(settings));
         command.env("TMPDIR", scratch.root());
         configure_pre_exec(command);
         let cgroup = Cgroup::create(command, max_memory_bytes)?;
-        access.confine(command)?;
+        access.confine(command, settings)?;
 
         let confinement = Self {
             remaining_time: STARTUP_LIMIT,
             poll_count: 0,
             max_memory_bytes,
-            max_disk_bytes: BASE_BYTES + DISK_FACTOR * sandbox_policy::disk_limit_bytes(),
+            max_disk_bytes: BASE_BYTES + DISK_FACTOR * sandbox_policy::disk_limit_bytes(settings),
             headroom: Headroom::measure(&own_dirs),
             own_dirs,
             started_at_s: scratch.root().metadata()?.ctime(),
@@ -156,16 +132,11 @@ impl Confinement {
             cgroup,
             _scratch: scratch,
         };
-        let inheritance = Inheritance {
-            settings,
-            variables: sandbox_policy::current_environment(),
-            inputs: inputs::snapshot(),
-            binary_hash: binary_hash().ok().map(Into::into),
-            models,
-            key: auth_tag::secret_key(),
-            privileges: machine::privileges(),
-        };
-        Ok((confinement, inheritance))
+
+        settings.set_variables(sandbox_policy::current_environment(settings));
+        settings.trust = Trust::Graded;
+        settings.worker = Some(worker);
+        Ok(confinement)
     }
 
     /// Sets the deadline for a step that starts now, and that the worker ends after `limit`.
@@ -293,14 +264,15 @@ mod tests {
             writable: vec![results.path().to_owned()],
             ..WorkerAccess::default()
         };
-        let (mut confinement, inheritance) =
-            Confinement::new(&mut Command::new("true"), &access).unwrap();
+        let mut settings = Settings::unsandboxed();
+        let mut confinement =
+            Confinement::new(&mut Command::new("true"), &access, &mut settings).unwrap();
         confinement.max_disk_bytes = 150 << 10;
 
         std::fs::write(results.path().join("log"), [1; 100 << 10]).unwrap();
         assert!(!confinement.exceeds_disk_limit());
 
-        let scratch_file = inheritance.settings.scratch_dir.join("data");
+        let scratch_file = settings.worker.unwrap().scratch_dir.join("data");
         std::fs::write(scratch_file, [1; 100 << 10]).unwrap();
         assert!(confinement.exceeds_disk_limit());
     }

@@ -3,12 +3,13 @@
 use clap::{Args, FromArgMatches};
 
 use crate::error::FatalError;
-use crate::program::sandbox_policy::SandboxFlags;
+use crate::program::Settings;
+use crate::program::sandbox_policy::{SandboxFlags, prepare_process};
 use crate::supervisor::cancellation::RunLimits;
 
 /// Time limits and sandbox options. A run that reaches a limit has an unknown verdict, unless a
 /// violation has already been established.
-#[derive(Debug, Args, Clone, serde::Serialize, serde::Deserialize)]
+#[derive(Debug, Args, Clone)]
 pub(crate) struct LimitFlags {
     /// Stop a run after S seconds of real time [default: 300 plus twice the run's time limit]
     #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..))]
@@ -34,13 +35,19 @@ impl LimitFlags {
             .map_err(|error| FatalError::usage(error.to_string()))
     }
 
-    /// Configures the sandbox for all programs started after this call, and raises the open file
-    /// limit. The sandbox hides the `hidden` directories from the programs.
-    pub(crate) fn init_sandbox(&self, hidden: &[std::path::PathBuf]) -> Result<(), FatalError> {
-        crate::os::raise_open_file_limit();
-        self.sandbox
-            .apply(hidden)
-            .map_err(|error| FatalError::new(results::Exit::Config, error.to_string()))
+    /// Returns the settings for programs that must not see the `hidden` directories, and prepares
+    /// this process for starting them.
+    pub(crate) fn init_sandbox(
+        &self,
+        hidden: &[std::path::PathBuf],
+    ) -> Result<Settings, FatalError> {
+        let mut settings = self
+            .sandbox
+            .to_settings()
+            .map_err(|error| FatalError::new(results::Exit::Config, error.to_string()))?;
+        settings.hidden = hidden.to_vec();
+        prepare_process(&settings)?;
+        Ok(settings)
     }
 
     /// Returns the wall-clock and CPU time limits.

@@ -10,7 +10,6 @@
 mod cgroup;
 mod confinement;
 mod headroom;
-pub(crate) mod inputs;
 mod interrupt;
 mod limit_flags;
 mod pool;
@@ -30,8 +29,9 @@ use serde::de::DeserializeOwned;
 use tokio::runtime::Runtime;
 
 use crate::error::FatalError;
+use crate::program::Settings;
 use crate::program::sandbox_policy::WorkerAccess;
-use crate::supervisor::cancellation::Cancellation;
+use crate::supervisor::cancellation::{Cancellation, RunLimits};
 pub(crate) use confinement::WorkerLimit;
 use interrupt::InterruptListener;
 pub(crate) use limit_flags::LimitFlags;
@@ -67,7 +67,7 @@ pub(crate) trait Task: Serialize + DeserializeOwned {
     }
 
     /// Returns the paths that the programs must not see, besides the directory of the batch.
-    fn hidden_paths(&self) -> Vec<PathBuf> {
+    fn hidden_paths(&self, _settings: &Settings) -> Vec<PathBuf> {
         Vec::new()
     }
 
@@ -107,7 +107,9 @@ pub(crate) trait Batch {
 pub(crate) struct Executor {
     runtime: Runtime,
     interrupts: InterruptListener,
-    limits: LimitFlags,
+    limits: RunLimits,
+    /// The settings of all programs, in this process and in the workers.
+    pub(crate) settings: Settings,
     max_workers: usize,
     /// The destination of progress and hints.
     pub(crate) reporter: Box<dyn Reporter>,
@@ -124,18 +126,19 @@ impl Executor {
     /// Creates an executor with at most `jobs` workers, by default one per CPU. From now on, a
     /// termination signal stops the work instead of killing this process.
     pub(crate) fn new(
-        limits: &LimitFlags,
+        limits: RunLimits,
         jobs: Option<u16>,
         reporter: impl Reporter + 'static,
+        settings: &Settings,
     ) -> io::Result<Self> {
         let runtime = build_runtime()?;
-        let interrupts =
-            runtime.block_on(async { InterruptListener::install(limits.to_run_limits()) })?;
+        let interrupts = runtime.block_on(async { InterruptListener::install(limits) })?;
         let cpus = std::thread::available_parallelism().map_or(1, usize::from);
         Ok(Self {
             runtime,
             interrupts,
-            limits: limits.clone(),
+            limits,
+            settings: settings.clone(),
             max_workers: jobs.map_or(cpus.min(MAX_DEFAULT_WORKERS), usize::from),
             reporter: Box::new(reporter),
         })
@@ -155,9 +158,12 @@ impl Executor {
     }
 
     /// Runs `work` in this process.
-    pub(crate) fn block_on<T>(&mut self, work: impl AsyncFnOnce(&mut Cancellation) -> T) -> T {
+    pub(crate) fn block_on<T>(
+        &mut self,
+        work: impl AsyncFnOnce(&mut Cancellation, &Settings) -> T,
+    ) -> T {
         self.runtime
-            .block_on(work(&mut self.interrupts.cancellation))
+            .block_on(work(&mut self.interrupts.cancellation, &self.settings))
     }
 
     /// Sets the real time at which the runs in this process stop as at their wall-clock limit.
@@ -189,7 +195,7 @@ impl Executor {
                     has_waited = true;
                 }
                 let _context = self.runtime.enter();
-                let worker = pool.spawn(Job::new(task, &self.limits));
+                let worker = pool.spawn(Job::new(task, self.limits, &self.settings));
                 running.push(worker, tag);
             }
 

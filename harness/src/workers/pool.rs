@@ -149,9 +149,11 @@ impl WorkerPool {
 
         // Either way the worker leads a process group, so that Ctrl-C reaches only the parent.
         if let Some(access) = job.task.access() {
-            let (confinement, inheritance) = Confinement::new(command.as_std_mut(), access)?;
-            worker.confinement = Some(confinement);
-            job.inheritance = Some(inheritance);
+            worker.confinement = Some(Confinement::new(
+                command.as_std_mut(),
+                access,
+                &mut job.settings,
+            )?);
         } else {
             command.process_group(0);
         }

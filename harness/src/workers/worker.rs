@@ -8,39 +8,32 @@ use std::time::Duration;
 use nix::unistd::getppid;
 use serde::{Deserialize, Serialize};
 
-use super::confinement::Inheritance;
-use super::{Executor, LimitFlags, Reporter, Task};
+use super::{Executor, Reporter, Task};
 use crate::error::FatalError;
 use crate::os;
 use crate::os::deadline;
 use crate::os::terminal::Stream;
-use crate::program::environment::{self, RecordedVariables};
-use crate::program::sandbox_policy::Trust;
+use crate::program::Settings;
+use crate::program::sandbox_policy::prepare_process;
+use crate::supervisor::cancellation::RunLimits;
 
 /// The input of a worker process: a task, and the settings of the parent.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Job<T> {
     pub(super) task: T,
-    limits: LimitFlags,
+    limits: RunLimits,
+    pub(super) settings: Settings,
     /// The original text of `--seed`, so that reports print seeds in the same notation.
     given_seed: Option<String>,
-    /// The environment variables of a recorded run, if the parent has restored them.
-    variables: Option<RecordedVariables>,
-    /// Whether the parent repeats a run of `grade`.
-    is_graded: bool,
-    /// Present if the worker is confined.
-    pub(super) inheritance: Option<Inheritance>,
 }
 
 impl<T> Job<T> {
-    pub(super) fn new(task: T, limits: &LimitFlags) -> Self {
+    pub(super) fn new(task: T, limits: RunLimits, settings: &Settings) -> Self {
         Self {
             task,
-            limits: limits.clone(),
+            limits,
+            settings: settings.clone(),
             given_seed: results::seed::cli_arg(),
-            variables: environment::restored_environment().cloned(),
-            is_graded: Trust::current().is_graded(),
-            inheritance: None,
         }
     }
 }
@@ -76,31 +69,26 @@ pub(crate) fn serve_task<T: Task>(
     reporter: impl Reporter + 'static,
 ) -> Result<(), FatalError> {
     let job: Job<T> = serde_json::from_slice(io::read_to_string(io::stdin())?.as_bytes())?;
-    let is_confined = job.inheritance.is_some();
-    let _lock = match job.inheritance {
-        // The kernel kills a confined worker together with its parent.
-        Some(inheritance) => {
-            inheritance.install();
-            deadline::set_listener(|limit| {
-                let _ = WorkerMessage::<T>::Step(limit).send();
-            });
-            None
-        }
-        None => Some(follow_parent(parent_pid, dir)?),
+    let mut settings = job.settings;
+    let is_confined = settings.worker.is_some();
+    // The kernel kills a confined worker together with its parent.
+    let _lock = if is_confined {
+        deadline::set_listener(|limit| {
+            let _ = WorkerMessage::<T>::Step(limit).send();
+        });
+        None
+    } else {
+        Some(follow_parent(parent_pid, dir)?)
     };
 
     if let Some(text) = &job.given_seed {
         results::seed::set_cli_arg(text);
     }
-    if let Some(variables) = &job.variables {
-        environment::restore_environment(variables);
-    }
-    Trust::of_run(job.is_graded).install();
-    let mut hidden = vec![dir.to_owned()];
-    hidden.extend(job.task.hidden_paths());
-    job.limits.init_sandbox(&hidden)?;
+    settings.hidden = job.task.hidden_paths(&settings);
+    settings.hidden.push(dir.to_owned());
+    prepare_process(&settings)?;
 
-    let mut executor = Executor::new(&job.limits, None, reporter)?;
+    let mut executor = Executor::new(job.limits, None, reporter, &settings)?;
     let output = job.task.execute(dir, &mut executor);
     if !is_confined {
         executor.check_signal()?;

@@ -5,7 +5,20 @@
 use checker::{ModelError, ProgramModel};
 
 /// A function that starts the model at a path.
-pub type ModelLauncher = fn(&str) -> Result<ProgramModel, ModelLaunchError>;
+pub trait ModelLauncher: Sync {
+    /// Starts the model at `path`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the model may not run, or does not start.
+    fn launch(&self, path: &str) -> Result<ProgramModel, ModelLaunchError>;
+}
+
+impl<F: Fn(&str) -> Result<ProgramModel, ModelLaunchError> + Sync> ModelLauncher for F {
+    fn launch(&self, path: &str) -> Result<ProgramModel, ModelLaunchError> {
+        self(path)
+    }
+}
 
 /// The reason why a custom model is not running. Its message is a sentence for the report.
 #[derive(Debug, thiserror::Error)]

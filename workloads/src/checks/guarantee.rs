@@ -61,7 +61,7 @@ enum Subject<'a> {
         is_maelstrom_workload: bool,
     },
     /// The path of a custom model, and the function that starts it.
-    Custom(&'a str, ModelLauncher),
+    Custom(&'a str, &'a dyn ModelLauncher),
 }
 
 impl<'a> GuaranteeMonitor<'a> {
@@ -105,7 +105,7 @@ impl<'a> GuaranteeMonitor<'a> {
         name: &'a str,
         spec: &'a CustomModelSpec,
         options: &RunOptions,
-        launcher: ModelLauncher,
+        launcher: &'a dyn ModelLauncher,
     ) -> Self {
         Self::with_subject(
             name,
@@ -170,7 +170,7 @@ impl<'a> GuaranteeMonitor<'a> {
     /// Checks every level and returns the first result with the worst verdict.
     fn check(&self) -> CheckResult {
         match &self.subject {
-            Subject::Custom(path, launch) => self.check_custom_model(path, *launch),
+            Subject::Custom(path, launcher) => self.check_custom_model(path, *launcher),
             Subject::BuiltIn {
                 guarantee,
                 extra_levels,
@@ -233,9 +233,9 @@ impl<'a> GuaranteeMonitor<'a> {
         }
     }
 
-    fn check_custom_model(&self, path: &str, launch: ModelLauncher) -> CheckResult {
+    fn check_custom_model(&self, path: &str, launcher: &dyn ModelLauncher) -> CheckResult {
         let history = self.history.history();
-        let report = match launch(path) {
+        let report = match launcher.launch(path) {
             Ok(model) => Budget::DEFAULT
                 .with_step_limit(MAX_STEPS, |budget| model.check(history, budget, false)),
             Err(error) => return CheckResult::unknown(self.name, error.to_string()),

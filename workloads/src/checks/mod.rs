@@ -91,7 +91,7 @@ impl<'a> RunChecks<'a> {
     /// Creates the checks for a run of `scenario`.
     #[must_use]
     pub fn new(scenario: &'a Scenario, options: &RunOptions, layout: &Layout) -> Self {
-        Self::with_model_launcher(scenario, options, layout, custom_model::refuse_model)
+        Self::with_model_launcher(scenario, options, layout, &custom_model::refuse_model)
     }
 
     /// Like [`Self::new`], but starts custom models with `launcher`.
@@ -100,7 +100,7 @@ impl<'a> RunChecks<'a> {
         scenario: &'a Scenario,
         options: &RunOptions,
         layout: &Layout,
-        launcher: custom_model::ModelLauncher,
+        launcher: &'a dyn custom_model::ModelLauncher,
     ) -> Self {
         // Clients only talk to some of the nodes, but all processes exchange messages.
         let workload = &scenario.workload;

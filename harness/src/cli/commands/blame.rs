@@ -12,6 +12,7 @@ use crate::cli::flags::format::Format;
 use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::Output;
 use crate::cli::{FatalError, store};
+use crate::program::Settings;
 use crate::rerun::SearchLimits;
 use crate::rerun::blame::{DEFAULT_MAX_RUNS, report, runner};
 use crate::workers::{Executor, LimitFlags};
@@ -58,18 +59,24 @@ pub(crate) struct BlameArgs {
 }
 
 /// Runs `splitbrain blame`.
-pub(crate) fn run(args: &BlameArgs, output: &Output) -> Result<Exit, FatalError> {
+pub(crate) fn run(
+    args: &BlameArgs,
+    output: &Output,
+    settings: &Settings,
+) -> Result<Exit, FatalError> {
     let run = store::run_or_latest(args.run.as_deref(), "blame", output)?;
-    let recorded = args.program.open_run(&run, Some(&args.limits), output)?;
+    let recorded = args
+        .program
+        .open_run(&run, Some(&args.limits), output, settings)?;
     let verdict = runner::failed_verdict(&recorded)?;
     recorded.verify_journal()?;
-    let program = args.program.resolve(&recorded, "blame", &run)?;
+    let (program, settings) = args.program.resolve(&recorded, "blame", &run, settings)?;
     let limits = SearchLimits {
         max_runs: args.max_runs,
         timeout: Duration::from_secs(args.timeout),
     };
 
-    let mut executor = Executor::new(&args.limits, args.jobs, *output)?;
+    let mut executor = Executor::new(args.limits.to_run_limits(), args.jobs, *output, &settings)?;
     let document = runner::blame(
         &recorded,
         &program,
@@ -79,7 +86,7 @@ pub(crate) fn run(args: &BlameArgs, output: &Output) -> Result<Exit, FatalError>
     )?;
 
     // The result is still printed if the run directory is read-only.
-    let save_result = runner::save(&recorded, verdict, &document);
+    let save_result = runner::save(&recorded, verdict, &document, &settings);
     let text = match args.format {
         Format::Json => results::render::to_json(&document)?,
         Format::Human => report::format(&document, &recorded.directory, output.style())?,

@@ -23,7 +23,7 @@ use crate::cli::flags::strictness::Strictness;
 use crate::cli::output::Output;
 use crate::cli::program::{prepare, refuse_ambiguous_name};
 use crate::cli::{FatalError, scenario};
-use crate::program::Program;
+use crate::program::{Program, Settings};
 use crate::supervisor::ClockMode;
 use crate::workers::{Executor, LimitFlags};
 
@@ -108,7 +108,11 @@ pub(crate) struct CampaignArgs {
 }
 
 /// Runs `splitbrain campaign`.
-pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, FatalError> {
+pub(crate) fn run(
+    args: &CampaignArgs,
+    output: &Output,
+    settings: &Settings,
+) -> Result<Exit, FatalError> {
     let paths = CampaignPaths {
         out: args.out.clone(),
         compare: args.compare.clone(),
@@ -117,18 +121,18 @@ pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, FatalErr
         let (outcome, _lock) = campaign::merge(&args.merge, paths, output)?;
         return args
             .reports
-            .print_and_publish(&outcome, args.format, output);
+            .print_and_publish(&outcome, args.format, output, settings);
     };
 
     let shard = resolve_shard(args.shard.as_deref(), output)?;
-    let plan = load_plan(args, file)?;
-    let programs = match resolve_programs(&plan) {
+    let plan = load_plan(args, file, settings)?;
+    let programs = match resolve_programs(&plan, settings) {
         // The runs can be listed on a machine that lacks their programs.
         Err(_) if args.dry_run => Vec::new(),
         result => result?,
     };
 
-    let inputs = plan.fingerprint(&programs, &args.limits);
+    let inputs = plan.fingerprint(&programs, &args.limits, settings);
     if let Some(error) = inputs.unreadable_input() {
         if !error.is_permanent() {
             return Err(FatalError::new(Exit::Io, error.to_string()));
@@ -149,18 +153,18 @@ pub(crate) fn run(args: &CampaignArgs, output: &Output) -> Result<Exit, FatalErr
     }
 
     let request = CampaignRequest {
-        programs: build_programs(&plan, programs)?,
+        programs: build_programs(&plan, programs, settings)?,
         plan,
         manifest,
         fail_fast: args.fail_fast,
         log: &|kind, event| args.reports.log_event(kind, &event),
     };
 
-    let mut executor = Executor::new(&args.limits, args.jobs, *output)?;
+    let mut executor = Executor::new(args.limits.to_run_limits(), args.jobs, *output, settings)?;
     let (outcome, _lock) = campaign::run(request, paths, &mut executor)?;
     let exit = args
         .reports
-        .print_and_publish(&outcome, args.format, output)?;
+        .print_and_publish(&outcome, args.format, output, settings)?;
     Ok(executor.signal_exit().unwrap_or(exit))
 }
 
@@ -196,13 +200,17 @@ pub(super) fn resolve_shard(flag: Option<&str>, output: &Output) -> Result<Shard
 }
 
 /// Reads and validates a campaign file, and applies the flags to it.
-fn load_plan(args: &CampaignArgs, file: &Path) -> Result<CampaignPlan, FatalError> {
+fn load_plan(
+    args: &CampaignArgs,
+    file: &Path,
+    settings: &Settings,
+) -> Result<CampaignPlan, FatalError> {
     let name = file.display().to_string();
     let text = std::fs::read_to_string(file)
         .map_err(|error| FatalError::new(Exit::NoInput, format!("{name}: {error}")))?;
     let base_dir = std::path::absolute(file)?.with_file_name("");
     let loader = FileLoader::default();
-    let find = |name: &str| scenario::load(&loader, &base_dir, name).map_err(Box::from);
+    let find = |name: &str| scenario::load(&loader, &base_dir, name, settings).map_err(Box::from);
     let campaign = Campaign::parse(&text, args.seed, &find)
         .map_err(|errors| FatalError::invalid_file("campaign", &name, &errors))?;
     let mut plan = CampaignPlan::new(campaign, base_dir, args.time);
@@ -228,17 +236,26 @@ fn load_plan(args: &CampaignArgs, file: &Path) -> Result<CampaignPlan, FatalErro
 }
 
 /// Finds the program of every cell.
-fn resolve_programs(plan: &CampaignPlan) -> Result<Vec<Program>, FatalError> {
+fn resolve_programs(plan: &CampaignPlan, settings: &Settings) -> Result<Vec<Program>, FatalError> {
     let mut programs = Vec::new();
     for cell in &plan.campaign.cells {
         let scenario = resolve_scenario(&cell.options)?;
-        programs.push(resolve_program(&plan.base_dir, &cell.program, scenario)?);
+        programs.push(resolve_program(
+            &plan.base_dir,
+            &cell.program,
+            scenario,
+            settings,
+        )?);
     }
     Ok(programs)
 }
 
 /// Builds the `given` program of every cell.
-fn build_programs(plan: &CampaignPlan, given: Vec<Program>) -> Result<Vec<Program>, FatalError> {
+fn build_programs(
+    plan: &CampaignPlan,
+    given: Vec<Program>,
+    settings: &Settings,
+) -> Result<Vec<Program>, FatalError> {
     let mut cache = BTreeMap::new();
     let mut programs = Vec::new();
     for (cell, program) in plan.campaign.cells.iter().zip(given) {
@@ -248,7 +265,7 @@ fn build_programs(plan: &CampaignPlan, given: Vec<Program>) -> Result<Vec<Progra
             Entry::Occupied(entry) => entry.into_mut(),
             Entry::Vacant(entry) => {
                 let scenario = resolve_scenario(&cell.options)?;
-                entry.insert(prepare(program, &scenario.name)?)
+                entry.insert(prepare(program, &scenario.name, settings)?)
             }
         };
         programs.push(program.clone());
@@ -260,6 +277,7 @@ fn resolve_program(
     base_dir: &Path,
     spec: &ProgramSpec,
     scenario: &Scenario,
+    settings: &Settings,
 ) -> Result<Program, FatalError> {
     if let Some(flag) = find_own_flag(&spec.args) {
         let error = FatalError::ignored_flag(flag, "`args` goes to the program");
@@ -271,7 +289,7 @@ fn resolve_program(
         "splitbrain" => Some(Program::new(std::env::current_exe()?, &spec.args)),
         bin => {
             refuse_ambiguous_name(bin.as_ref(), base_dir)?;
-            Some(Program::new(bin, &spec.args).to_absolute(base_dir))
+            Some(Program::new(bin, &spec.args).to_absolute(base_dir, settings))
         }
     };
     if program.is_none() && scenario.needs_bin() {
@@ -285,7 +303,7 @@ fn resolve_program(
         Some(dir) if !scenario.needs_bin() => Some(base_dir.join(dir)),
         _ => None,
     };
-    scenario::select_programs(scenario, base_dir, program, dir)
+    scenario::select_programs(scenario, base_dir, program, dir, settings)
 }
 
 /// Prints the runs of the shard, for `--dry-run`.

@@ -19,7 +19,7 @@ use crate::grade::mutation::reference::{is_reference_bug, reference_program};
 use crate::grade::mutation::suite_check::SuiteCheck;
 use crate::grade::mutation::wrapper;
 use crate::grade::{GradeRequest, GradeTarget};
-use crate::program::Program;
+use crate::program::{Program, Settings};
 use crate::run::store::result_dir;
 use crate::supervisor::ClockMode;
 use crate::workers::{Executor, LimitFlags};
@@ -121,20 +121,28 @@ pub(crate) fn run_variant(variant: &VariantArgs) -> Result<Exit, FatalError> {
 }
 
 /// Runs `splitbrain check-suite`.
-pub(crate) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, FatalError> {
-    let suite = suite::select_items(suite::load(&args.suite)?, &[])?;
+pub(crate) fn run(
+    args: &CheckSuiteArgs,
+    output: &Output,
+    settings: &Settings,
+) -> Result<Exit, FatalError> {
+    let suite = suite::select_items(suite::load(&args.suite, settings)?, &[])?;
     let seed = args.seed;
     let correct = grade_request(
         &suite,
         seed,
         correct_program(args, &suite)?,
         args.dir.clone(),
+        settings,
     )?;
 
     let mut broken = Vec::new();
     for command in &args.broken {
         let (program, dir) = parse_broken_arg(command, args.dir.clone())?;
-        broken.push((command.as_str(), grade_request(&suite, seed, program, dir)?));
+        broken.push((
+            command.as_str(),
+            grade_request(&suite, seed, program, dir, settings)?,
+        ));
     }
 
     let check = SuiteCheck {
@@ -154,9 +162,10 @@ pub(crate) fn run(args: &CheckSuiteArgs, output: &Output) -> Result<Exit, FatalE
         dir: result_dir(None, &format!("check-{}", suite.name), seed)?,
     };
 
-    let mut executor = Executor::new(&args.limits, None, *output)?;
+    let mut executor = Executor::new(args.limits.to_run_limits(), None, *output, settings)?;
     let mut progress = ProgressReporter::new(output);
-    let document = executor.block_on(async |stop| check.run(&mut progress, stop).await)?;
+    let document =
+        executor.block_on(async |stop, settings| check.run(&mut progress, stop, settings).await)?;
     drop(progress);
     let Some(mut document) = document else {
         return Ok(executor.signal_exit().unwrap_or(Exit::Interrupted));
@@ -179,9 +188,14 @@ fn grade_request(
     seed: Seed,
     program: Option<Program>,
     dir: Option<PathBuf>,
+    settings: &Settings,
 ) -> Result<GradeRequest, FatalError> {
     let program = match program {
-        Some(program) => Some(crate::cli::program::prepare(program, &suite.name)?),
+        Some(program) => Some(crate::cli::program::prepare(
+            program,
+            &suite.name,
+            settings,
+        )?),
         None => None,
     };
 
@@ -194,7 +208,7 @@ fn grade_request(
         clock: ClockMode::Auto,
         verify: false,
     };
-    target.build_request(suite.clone())
+    target.build_request(suite.clone(), settings)
 }
 
 /// Returns the `--bin` program, or else the reference node for the suite's workloads.

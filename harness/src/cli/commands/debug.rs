@@ -11,6 +11,7 @@ use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::Output;
 use crate::cli::{FatalError, store};
 use crate::driver::virtual_time::debugger::{Point, Request, Tool};
+use crate::program::Settings;
 use crate::rerun::debug::{RunEvents, debug};
 use crate::run::recorded_run::RecordedRun;
 use crate::workers::{Executor, LimitFlags};
@@ -96,9 +97,15 @@ impl DebugArgs {
 }
 
 /// Runs `splitbrain debug`.
-pub(crate) fn run(args: &DebugArgs, output: &Output) -> Result<Exit, FatalError> {
+pub(crate) fn run(
+    args: &DebugArgs,
+    output: &Output,
+    settings: &Settings,
+) -> Result<Exit, FatalError> {
     let run = store::run_or_latest(args.run.as_deref(), "debug", output)?;
-    let recorded = args.program.open_run(&run, Some(&args.limits), output)?;
+    let recorded = args
+        .program
+        .open_run(&run, Some(&args.limits), output, settings)?;
     if recorded.is_real_time() {
         let error = "cannot debug a run in real time, because it does not replay exactly";
         return Err(FatalError::new(Exit::BadData, error).with_hint(
@@ -110,8 +117,8 @@ pub(crate) fn run(args: &DebugArgs, output: &Output) -> Result<Exit, FatalError>
     let awaits_failure = matches!(request.point, Point::Failure(_));
     let mut limits = args.limits.clone();
     limits.wall_limit.get_or_insert(WALL_LIMIT_S);
-    let program = args.program.resolve(&recorded, "debug", &run)?;
-    let mut executor = Executor::new(&limits, None, *output)?;
+    let (program, settings) = args.program.resolve(&recorded, "debug", &run, settings)?;
+    let mut executor = Executor::new(limits.to_run_limits(), None, *output, &settings)?;
     let (session, verdict) = debug(&recorded, &program, request, &mut executor)?;
     drop(executor);
 

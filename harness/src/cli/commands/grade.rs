@@ -25,8 +25,8 @@ use crate::grade::layout::SubmissionLayout;
 use crate::grade::worker::{GivenProgram, GradeTask, given_access, grade_all, submission_access};
 use crate::grade::{GradeTarget, SuiteSource, most_relevant_run, unprepared_grade};
 use crate::prepare::{BuildOptions, PrepareError, is_project};
-use crate::program::Program;
 use crate::program::sandbox_policy::{WorkerAccess, is_shared};
+use crate::program::{Program, Settings};
 use crate::run::store::{DEFAULT_STORE_DIR, result_dir};
 use crate::workers::Executor;
 
@@ -134,11 +134,11 @@ impl GradeArgs {
     }
 
     /// Returns a usage error for a flag that has no effect on the programs.
-    fn validate(&self, program: Option<&Program>) -> Result<(), FatalError> {
+    fn validate(&self, program: Option<&Program>, settings: &Settings) -> Result<(), FatalError> {
         let bin = program.map(|program| program.bin.as_path());
         self.program.validate(bin.is_some() || self.all.is_some())?;
 
-        if let Some(flag) = self.recipe.find_ignored_flag(bin)
+        if let Some(flag) = self.recipe.find_ignored_flag(bin, settings)
             && self.all.is_none()
             && (bin.is_some() || self.dir.is_none())
         {
@@ -161,7 +161,11 @@ impl GradeArgs {
 }
 
 /// Runs `splitbrain grade`.
-pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, FatalError> {
+pub(crate) fn run(
+    args: &GradeArgs,
+    output: &Output,
+    settings: &Settings,
+) -> Result<Exit, FatalError> {
     let Some(name) = args.suite.clone() else {
         let ProgramArgs {
             out,
@@ -170,7 +174,7 @@ pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, FatalError>
             ..
         } = &args.program;
         let (outcome, _lock) = merge(&args.merge, out.clone())?;
-        return reports.print_and_publish(&outcome, *format, output);
+        return reports.print_and_publish(&outcome, *format, output, settings);
     };
 
     let source = SuiteSelection {
@@ -178,9 +182,9 @@ pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, FatalError>
         items: args.item.clone(),
         strictness: args.strictness.clone(),
     };
-    let suite = source.load()?;
+    let suite = source.load(settings)?;
     let program = args.to_program(&suite);
-    args.validate(program.as_ref())?;
+    args.validate(program.as_ref(), settings)?;
 
     // With a fixed default, a student sees the score that the teacher will, and a class resumes.
     let seed = args.program.seed.unwrap_or(Seed(1));
@@ -194,7 +198,7 @@ pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, FatalError>
         build: args.recipe.clone(),
     };
     let Some(submissions) = &args.all else {
-        return grade_program(args, source, &suite, target, output);
+        return grade_program(args, source, &suite, target, output, settings);
     };
 
     let request = ClassRequest {
@@ -211,9 +215,9 @@ pub(crate) fn run(args: &GradeArgs, output: &Output) -> Result<Exit, FatalError>
     };
 
     if args.dry_run {
-        print_class_plan(&request.dry_run()?, args.program.format, output)
+        print_class_plan(&request.dry_run(settings)?, args.program.format, output)
     } else {
-        grade_class(args, &request, output)
+        grade_class(args, &request, output, settings)
     }
 }
 
@@ -224,9 +228,10 @@ fn grade_program(
     suite: &Suite,
     target: GradeTarget,
     output: &Output,
+    settings: &Settings,
 ) -> Result<Exit, FatalError> {
     // Report errors in the suite and the flags before spending time on a build.
-    let (subject, access) = choose_subject(&source, suite, &target)?;
+    let (subject, access) = choose_subject(&source, suite, &target, settings)?;
     let ProgramArgs {
         out,
         reports,
@@ -237,7 +242,7 @@ fn grade_program(
     let dir = result_dir(out.clone(), &format!("grade-{}", suite.name), target.seed)?;
     let _lock = DirLock::acquire(&dir)?;
 
-    let mut executor = Executor::new(limits, None, *output)?;
+    let mut executor = Executor::new(limits.to_run_limits(), None, *output, settings)?;
     let mut live = LiveGrade::start(suite, reports, output)?;
     let document = match access {
         Ok(mut access) => {
@@ -268,7 +273,7 @@ fn grade_program(
         dir,
         document: ResultDocument::Grade(document),
     };
-    let exit = reports.print_and_publish(&outcome, *format, output)?;
+    let exit = reports.print_and_publish(&outcome, *format, output, settings)?;
     Ok(executor.signal_exit().unwrap_or(exit))
 }
 
@@ -277,27 +282,33 @@ fn choose_subject(
     source: &SuiteSelection,
     suite: &Suite,
     target: &GradeTarget,
+    settings: &Settings,
 ) -> Result<(GivenProgram, Result<WorkerAccess, PrepareError>), FatalError> {
     let (mut path, args) = match (&target.program, &target.dir) {
         (None, Some(dir)) => {
             scenario::validate_dir(dir)?;
             (dir.clone(), Vec::new())
         }
-        (Some(program), None) if is_project(program) => (program.bin.clone(), program.args.clone()),
+        (Some(program), None) if is_project(program, settings) => {
+            (program.bin.clone(), program.args.clone())
+        }
         _ => {
-            let request = source.request(suite, target)?;
+            let request = source.request(suite, target, settings)?;
             suite::validate_programs(&request, target)?;
-            return Ok((GivenProgram::Named, given_access(&request, target)));
+            return Ok((
+                GivenProgram::Named,
+                given_access(&request, target, settings),
+            ));
         }
     };
     // A bare name could be mistaken for a program in `PATH`.
-    if !is_project(&Program::new(&path, &[])) {
+    if !is_project(&Program::new(&path, &[]), settings) {
         path = Path::new(".").join(path);
     }
 
-    let (layout, template) = SubmissionLayout::new(source, suite, target)?;
+    let (layout, template) = SubmissionLayout::new(source, suite, target, settings)?;
     layout.validate(&target.build, &args)?;
-    let access = submission_access(&template, &target.build, &path, &args);
+    let access = submission_access(&template, &target.build, &path, &args, settings);
     Ok((GivenProgram::Submission { path, layout, args }, access))
 }
 
@@ -306,6 +317,7 @@ fn grade_class(
     args: &GradeArgs,
     request: &ClassRequest<SuiteSelection>,
     output: &Output,
+    settings: &Settings,
 ) -> Result<Exit, FatalError> {
     let ProgramArgs {
         reports,
@@ -313,8 +325,8 @@ fn grade_class(
         format,
         ..
     } = &args.program;
-    let mut grader = ClassGrader::open(request, output)?;
-    let mut executor = Executor::new(limits, args.jobs, *output)?;
+    let mut grader = ClassGrader::open(request, output, settings)?;
+    let mut executor = Executor::new(limits.to_run_limits(), args.jobs, *output, settings)?;
     grader.grade(
         &|kind, event| reports.log_event(kind, &event),
         &mut executor,
@@ -330,7 +342,7 @@ fn grade_class(
         document: ResultDocument::Class(grader.class),
     };
 
-    let exit = reports.print_and_publish(&outcome, *format, output)?;
+    let exit = reports.print_and_publish(&outcome, *format, output, settings)?;
     if needs_override {
         output.info(OVERRIDES_HINT);
     }

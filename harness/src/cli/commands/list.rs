@@ -15,6 +15,7 @@ use crate::cli::output::{Output, Row};
 use crate::cli::store::RunFilters;
 use crate::cli::{FatalError, store, suite};
 use crate::grade::mutation::reference::ACK_ONLY_NODE;
+use crate::program::Settings;
 
 /// The kind of item that `splitbrain list` prints.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -46,6 +47,7 @@ pub(crate) fn run(
     kind: ListKind,
     filters: &RunFilters,
     output: &Output,
+    settings: &Settings,
 ) -> Result<Exit, FatalError> {
     if (filters.is_set() || filters.format == Format::Json) && kind != ListKind::Runs {
         return Err(FatalError::usage(
@@ -56,7 +58,7 @@ pub(crate) fn run(
     let (noun, rows) = match kind {
         ListKind::Workloads => ("workload", workload_rows()),
         ListKind::Faults => ("fault", fault_rows()),
-        ListKind::Suites => ("suite", suite_rows()?),
+        ListKind::Suites => ("suite", suite_rows(settings)?),
         ListKind::Scenarios => ("scenario", scenario_rows()?),
         ListKind::Nodes => ("node", node_rows()),
         ListKind::Bugs => ("bug", bug_rows()),
@@ -140,10 +142,10 @@ fn scenario_rows() -> Result<Vec<Row>, FatalError> {
     Ok(rows)
 }
 
-fn suite_rows() -> Result<Vec<Row>, FatalError> {
+fn suite_rows(settings: &Settings) -> Result<Vec<Row>, FatalError> {
     let mut rows = Vec::new();
     for name in suite::names() {
-        let suite = suite::load(name)?;
+        let suite = suite::load(name, settings)?;
         let title = format!("{} ({} points)", suite.title, suite.max_points());
         rows.push(row(name, &title));
     }

@@ -18,6 +18,7 @@ use crate::cli::flags::format::Format;
 use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::Output;
 use crate::cli::{FatalError, store};
+use crate::program::Settings;
 use crate::rerun::debug::{check_time, unknown_op};
 
 /// The length at which a line is cut off, except with `--verbose`.
@@ -113,9 +114,13 @@ fn has_type(entry: &Entry, name: &str) -> bool {
 }
 
 /// Runs `splitbrain log`.
-pub(crate) fn run(args: &LogArgs, output: &Output) -> Result<Exit, FatalError> {
+pub(crate) fn run(
+    args: &LogArgs,
+    output: &Output,
+    settings: &Settings,
+) -> Result<Exit, FatalError> {
     let run = store::run_or_latest(args.run.as_deref(), "log", output)?;
-    let recorded = RerunProgram::default().open_run(&run, None, output)?;
+    let recorded = RerunProgram::default().open_run(&run, None, output, settings)?;
     let layout = &recorded.plan.layout;
     let names = valid_node_names(layout);
     for name in &args.node {

@@ -12,6 +12,7 @@ use workloads::scenario::built_in;
 
 use crate::cli::output::{Output, cannot_create};
 use crate::cli::{FatalError, workload};
+use crate::program::Settings;
 
 /// Runs `splitbrain new`. Writes the starter files and prints the next steps.
 pub(crate) fn run(
@@ -19,6 +20,7 @@ pub(crate) fn run(
     workload: &str,
     dir: Option<&Path>,
     output: &Output,
+    settings: &Settings,
 ) -> Result<Exit, FatalError> {
     let language = find_language(language)?;
     if workload == "model" {
@@ -28,7 +30,7 @@ pub(crate) fn run(
         return write_server(language, &files, dir.unwrap_or(Path::new(workload)), output);
     }
 
-    let workload = workload::from_argument(workload)?;
+    let workload = workload::from_argument(workload, settings)?;
     let dir = dir.unwrap_or(Path::new(&workload.name));
     write_node(language, &workload, dir, output)
 }

@@ -17,7 +17,7 @@ use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::{DETAIL_INDENT, Output, cannot_create};
 use crate::cli::{FatalError, store};
 use crate::driver::virtual_time::capture::Capture;
-use crate::program::Program;
+use crate::program::{Program, Settings};
 use crate::rerun::replay::runner::{Replay, Replayer};
 use crate::rerun::replay::{format_report, replay_verdict};
 use crate::run::plan_file::{self, OpenRunError};
@@ -63,12 +63,21 @@ pub(crate) struct ReplayArgs {
 }
 
 /// Runs `splitbrain replay`.
-pub(crate) fn run(args: &ReplayArgs, output: &Output) -> Result<Exit, FatalError> {
+pub(crate) fn run(
+    args: &ReplayArgs,
+    output: &Output,
+    settings: &Settings,
+) -> Result<Exit, FatalError> {
     match &args.runs[..] {
-        [] => replay_run(&store::run_or_latest(None, "replay", output)?, args, output),
-        [run] if is_run(run) => replay_run(run, args, output),
+        [] => replay_run(
+            &store::run_or_latest(None, "replay", output)?,
+            args,
+            output,
+            settings,
+        ),
+        [run] if is_run(run) => replay_run(run, args, output, settings),
         _ if args.pcap.is_some() => Err(FatalError::usage("--pcap requires a single run")),
-        _ => replay_plans(args, output),
+        _ => replay_plans(args, output, settings),
     }
 }
 
@@ -97,10 +106,17 @@ impl ReplayArgs {
     }
 }
 
-fn replay_run(run: &Path, args: &ReplayArgs, output: &Output) -> Result<Exit, FatalError> {
-    let recorded = args.program.open_run(run, Some(&args.limits), output)?;
-    let program = args.program.resolve(&recorded, "replay", run)?;
-    let mut executor = Executor::new(&args.limits, None, *output)?;
+fn replay_run(
+    run: &Path,
+    args: &ReplayArgs,
+    output: &Output,
+    settings: &Settings,
+) -> Result<Exit, FatalError> {
+    let recorded = args
+        .program
+        .open_run(run, Some(&args.limits), output, settings)?;
+    let (program, settings) = args.program.resolve(&recorded, "replay", run, settings)?;
+    let mut executor = Executor::new(args.limits.to_run_limits(), None, *output, &settings)?;
     let mut replayer = args.replayer(&program, &mut executor);
     if let Some(path) = &args.pcap {
         if !recorded.plan.layout.has_network {
@@ -150,10 +166,11 @@ struct RegressionTest {
     program: Program,
     plan: Plan,
     file: PathBuf,
+    settings: Settings,
 }
 
 /// Reads the plans that the arguments name, and builds their programs.
-fn load_tests(args: &ReplayArgs) -> Result<Vec<RegressionTest>, FatalError> {
+fn load_tests(args: &ReplayArgs, settings: &Settings) -> Result<Vec<RegressionTest>, FatalError> {
     let mut tests = Vec::new();
     for path in &args.runs {
         if !path.exists() {
@@ -171,11 +188,14 @@ fn load_tests(args: &ReplayArgs) -> Result<Vec<RegressionTest>, FatalError> {
 
         for file in files {
             let plan = plan_file::load(&file, None)?;
-            let program = args.program.resolve_plan(&plan, &file, &args.runs)?;
+            let (program, settings) = args
+                .program
+                .resolve_plan(&plan, &file, &args.runs, settings)?;
             tests.push(RegressionTest {
                 program,
                 plan,
                 file,
+                settings,
             });
         }
     }
@@ -183,12 +203,17 @@ fn load_tests(args: &ReplayArgs) -> Result<Vec<RegressionTest>, FatalError> {
 }
 
 /// Runs every plan as a regression test. All of them are read and built first.
-fn replay_plans(args: &ReplayArgs, output: &Output) -> Result<Exit, FatalError> {
-    let tests = load_tests(args)?;
-    let mut executor = Executor::new(&args.limits, None, *output)?;
+fn replay_plans(
+    args: &ReplayArgs,
+    output: &Output,
+    settings: &Settings,
+) -> Result<Exit, FatalError> {
+    let tests = load_tests(args, settings)?;
+    let mut executor = Executor::new(args.limits.to_run_limits(), None, *output, settings)?;
 
     let mut verdicts = Vec::new();
     for (number, test) in (1_u32..).zip(&tests) {
+        executor.settings = test.settings.clone();
         let mut replayer = args.replayer(&test.program, &mut executor);
         if tests.len() > 1
             && let Some(out) = &mut replayer.out

@@ -14,6 +14,7 @@ use crate::cli::flags::format::Format;
 use crate::cli::flags::report_flags::ReportFlags;
 use crate::cli::output::{Output, cannot_create};
 use crate::cli::store::{latest_result, unpack_if_bundle};
+use crate::program::Settings;
 use crate::run::report::save_html;
 
 /// Arguments for `splitbrain report`.
@@ -44,7 +45,11 @@ pub(crate) struct ReportArgs {
 }
 
 /// Runs `splitbrain report`.
-pub(crate) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, FatalError> {
+pub(crate) fn run(
+    args: &ReportArgs,
+    output: &Output,
+    settings: &Settings,
+) -> Result<Exit, FatalError> {
     let has_files = args.bundle.is_some() || args.reports.has_report_files();
     let results = if args.results.is_empty() {
         vec![latest_result("report")?]
@@ -67,8 +72,8 @@ pub(crate) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, FatalError
     for path in &results {
         let outcome = open(path)?;
         if !has_files {
-            save_missing_run_reports(&outcome)?;
-            save_html(&outcome)?;
+            save_missing_run_reports(&outcome, settings)?;
+            save_html(&outcome, settings)?;
         }
         match args.format {
             Format::Json => output.print(&outcome.to_json()?)?,
@@ -77,7 +82,8 @@ pub(crate) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, FatalError
                 output.print(&format!("{}\n", outcome.dir.join(REPORT_FILE).display()))?;
             }
         }
-        args.reports.write_reports(&outcome, args.format, output)?;
+        args.reports
+            .write_reports(&outcome, args.format, output, settings)?;
         if let Some(file) = &args.bundle {
             write_bundle(&outcome, file)?;
         }
@@ -86,12 +92,15 @@ pub(crate) fn run(args: &ReportArgs, output: &Output) -> Result<Exit, FatalError
 }
 
 /// Writes the reports that `grade` has left out, because their runs passed.
-fn save_missing_run_reports(outcome: &CommandOutcome) -> Result<(), FatalError> {
+fn save_missing_run_reports(
+    outcome: &CommandOutcome,
+    settings: &Settings,
+) -> Result<(), FatalError> {
     if let ResultDocument::Grade(grade) = &outcome.document {
         for run in grade.runs() {
             let dir = Path::new(&run.run_dir);
             if has_recording(dir) && !dir.join(REPORT_FILE).exists() {
-                save_html(&CommandOutcome::from_run(run))?;
+                save_html(&CommandOutcome::from_run(run), settings)?;
             }
         }
     }

@@ -10,6 +10,7 @@ use tokio::net::TcpListener;
 use crate::cli::FatalError;
 use crate::cli::output::Output;
 use crate::dashboard::{self, Token};
+use crate::program::Settings;
 use crate::run::store::DEFAULT_STORE_DIR;
 use crate::workers::build_runtime;
 
@@ -26,14 +27,18 @@ pub(crate) struct ServeArgs {
 }
 
 /// Prints the URL, then serves the store until the process is terminated.
-pub(crate) fn run(args: &ServeArgs, output: &Output) -> Result<Exit, FatalError> {
+pub(crate) fn run(
+    args: &ServeArgs,
+    output: &Output,
+    settings: &Settings,
+) -> Result<Exit, FatalError> {
     let dir_error = |error: &dyn std::fmt::Display| {
         FatalError::new(Exit::NoInput, format!("{}: {error}", args.dir.display()))
     };
     let root = args.dir.canonicalize().map_err(|error| dir_error(&error))?;
     let token = Token::generate()?;
     let front_page = token.front_page();
-    let routes = dashboard::routes(root, token).map_err(|error| dir_error(&error))?;
+    let routes = dashboard::routes(root, token, settings).map_err(|error| dir_error(&error))?;
 
     let port = args.port;
     let bind_error = |error| {

@@ -10,6 +10,7 @@ use crate::cli::flags::format::Format;
 use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::Output;
 use crate::cli::{FatalError, store};
+use crate::program::Settings;
 use crate::rerun::SearchLimits;
 use crate::rerun::shrink::report;
 use crate::rerun::shrink::runner::{shrink, shrink_target};
@@ -48,17 +49,23 @@ pub(crate) struct ShrinkArgs {
 }
 
 /// Runs `splitbrain shrink`.
-pub(crate) fn run(args: &ShrinkArgs, output: &Output) -> Result<Exit, FatalError> {
+pub(crate) fn run(
+    args: &ShrinkArgs,
+    output: &Output,
+    settings: &Settings,
+) -> Result<Exit, FatalError> {
     let run = store::run_or_latest(args.run.as_deref(), "shrink", output)?;
-    let recorded = args.program.open_run(&run, Some(&args.limits), output)?;
+    let recorded = args
+        .program
+        .open_run(&run, Some(&args.limits), output, settings)?;
     // Refuse a run without a failure before building its program.
     shrink_target(&recorded)?;
-    let program = args.program.resolve(&recorded, "shrink", &run)?;
+    let (program, settings) = args.program.resolve(&recorded, "shrink", &run, settings)?;
     let limits = SearchLimits {
         max_runs: args.max_runs,
         timeout: Duration::from_secs(args.timeout),
     };
-    let mut executor = Executor::new(&args.limits, None, *output)?;
+    let mut executor = Executor::new(args.limits.to_run_limits(), None, *output, &settings)?;
     let shrunk = shrink(&recorded, &program, args.out.clone(), limits, &mut executor)?;
 
     let text = match args.format {

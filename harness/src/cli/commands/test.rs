@@ -20,7 +20,7 @@ use crate::cli::flags::run_flags::RunFlags;
 use crate::cli::output::Output;
 use crate::cli::output::progress::Progress;
 use crate::cli::{FatalError, scenario};
-use crate::program::Program;
+use crate::program::{Program, Settings};
 use crate::rerun::crash_points;
 use crate::run::store::DEFAULT_STORE_DIR;
 use crate::run::{self, RunLocation, RunRequest};
@@ -79,7 +79,11 @@ pub(crate) struct TestArgs {
 }
 
 /// Runs `splitbrain test`.
-pub(crate) fn run(args: &TestArgs, output: &Output) -> Result<Exit, FatalError> {
+pub(crate) fn run(
+    args: &TestArgs,
+    output: &Output,
+    settings: &Settings,
+) -> Result<Exit, FatalError> {
     let name = args.run.workload().unwrap_or(DEFAULT_WORKLOAD);
     let base = Path::new("");
     let is_default = args.run.workload().is_none() && args.scenario.is_none();
@@ -88,18 +92,18 @@ pub(crate) fn run(args: &TestArgs, output: &Output) -> Result<Exit, FatalError> 
         .validate(args.program.bin.is_some() || is_command)?;
     let program = args.program.to_program();
     let scenario = match &args.scenario {
-        Some(name) => scenario::load(&FileLoader::default(), base, name)?,
+        Some(name) => scenario::load(&FileLoader::default(), base, name, settings)?,
         None if is_command => scenario::for_command(&args.program.args)?,
-        None => scenario::load_workload(base, name)?,
+        None => scenario::load_workload(base, name, settings)?,
     };
 
-    let program = scenario::select_programs(&scenario, base, program, args.dir.clone())?;
+    let program = scenario::select_programs(&scenario, base, program, args.dir.clone(), settings)?;
     if is_default && !is_command {
         output.info(&format!(
             "Note: testing the default workload, {name}. Use -w to choose another."
         ));
     }
-    run_seeds(args, &scenario, program, output)
+    run_seeds(args, &scenario, program, output, settings)
 }
 
 /// Runs the test with each seed. Stops at the first run that does not pass.
@@ -108,6 +112,7 @@ fn run_seeds(
     scenario: &Arc<Scenario>,
     program: Program,
     output: &Output,
+    settings: &Settings,
 ) -> Result<Exit, FatalError> {
     let mut options = args.run.to_options(&scenario.run_options())?;
     if args.crash_points.is_some() {
@@ -119,7 +124,7 @@ fn run_seeds(
     }
 
     args.run.validate(scenario, &options)?;
-    let program = crate::cli::program::prepare(program, &scenario.name)?;
+    let program = crate::cli::program::prepare(program, &scenario.name, settings)?;
     let first_seed = args.program.seed.unwrap_or_else(random_seed);
     let _lock = match &args.program.out {
         Some(dir) if args.test_count > 1 => Some(DirLock::acquire(dir)?),
@@ -127,7 +132,7 @@ fn run_seeds(
         _ => None,
     };
 
-    let mut executor = Executor::new(&args.program.limits, None, *output)?;
+    let mut executor = Executor::new(args.program.limits.to_run_limits(), None, *output, settings)?;
     let mut exit = Exit::Valid;
     let mut verdicts = Vec::new();
     for number in 0..args.test_count {
@@ -146,8 +151,9 @@ fn run_seeds(
             log_message(args, &progress, event);
             progress.on_event(event);
         };
-        let mut verdict =
-            executor.block_on(async |stop| run::run(&request, &mut watcher, stop).await)?;
+        let mut verdict = executor.block_on(async |stop, settings| {
+            run::run(&request, &mut watcher, stop, settings).await
+        })?;
         drop(progress);
 
         if let Some(max_points) = args.crash_points {
@@ -155,7 +161,7 @@ fn run_seeds(
             verdict = crash_points::runner::sweep(&request, verdict, max_points, &mut executor)?;
         }
         let is_decisive = verdict.verdict != Verdict::Valid || number + 1 == args.test_count;
-        print_result(&verdict, is_decisive, args, output)?;
+        print_result(&verdict, is_decisive, args, output, settings)?;
         exit = match executor.signal_exit() {
             Some(signal_exit) => signal_exit,
             None if verdict.circumstances.error.is_some()
@@ -208,6 +214,7 @@ fn print_result(
     is_decisive: bool,
     args: &TestArgs,
     output: &Output,
+    settings: &Settings,
 ) -> Result<(), FatalError> {
     match args.program.format {
         // With several runs, a single JSON document is printed at the end.
@@ -232,6 +239,7 @@ fn print_result(
         &CommandOutcome::from_run(verdict),
         args.program.format,
         output,
+        settings,
     )?;
     if args.log_stderr {
         for node in &verdict.nodes {

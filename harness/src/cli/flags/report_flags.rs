@@ -18,6 +18,7 @@ use crate::cli::FatalError;
 use crate::cli::flags::format::Format;
 use crate::cli::output::{Output, cannot_create, write_file};
 use crate::grade::exit_code;
+use crate::program::Settings;
 use crate::program::fingerprint::record_output;
 use crate::run::report::{render_html, save_grade, save_html};
 
@@ -150,6 +151,7 @@ impl ReportFlags {
         outcome: &CommandOutcome,
         format: Format,
         output: &Output,
+        settings: &Settings,
     ) -> Result<Exit, FatalError> {
         let style = output.style();
         let dir = CampaignDir(&outcome.dir);
@@ -170,7 +172,7 @@ impl ReportFlags {
             Format::Human => output.print(&table)?,
         }
 
-        self.publish(outcome, format, output)?;
+        self.publish(outcome, format, output, settings)?;
         Ok(exit)
     }
 
@@ -181,10 +183,11 @@ impl ReportFlags {
         outcome: &CommandOutcome,
         format: Format,
         output: &Output,
+        settings: &Settings,
     ) -> Result<(), FatalError> {
         let save_result = match &outcome.document {
-            ResultDocument::Grade(grade) => save_grade(&outcome.dir, grade),
-            _ => save_html(outcome),
+            ResultDocument::Grade(grade) => save_grade(&outcome.dir, grade, settings),
+            _ => save_html(outcome, settings),
         };
 
         if let Err(error) = save_result {
@@ -194,7 +197,7 @@ impl ReportFlags {
             output.info(&format!("Report:   {}", page.display()));
         }
 
-        self.write_reports(outcome, format, output)
+        self.write_reports(outcome, format, output, settings)
     }
 
     /// Writes all requested reports. If one report file fails, the others are still written before
@@ -204,9 +207,10 @@ impl ReportFlags {
         outcome: &CommandOutcome,
         format: Format,
         output: &Output,
+        settings: &Settings,
     ) -> Result<(), FatalError> {
         let report = TestReport::from_outcome(outcome);
-        let files_result = self.write_report_files(outcome, &report);
+        let files_result = self.write_report_files(outcome, &report, settings);
 
         for case in &report.cases {
             self.log_event("case", case)?;
@@ -236,6 +240,7 @@ impl ReportFlags {
         &self,
         outcome: &CommandOutcome,
         report: &TestReport,
+        settings: &Settings,
     ) -> Result<(), FatalError> {
         let mut results = Vec::new();
         if let Some(file) = &self.junit {
@@ -248,7 +253,7 @@ impl ReportFlags {
             results.push(write_report(file, report.to_csv()));
         }
         if let Some(file) = &self.html {
-            results.push(write_html(file, outcome));
+            results.push(write_html(file, outcome, settings));
         }
         if let Some(path) = &self.gradescope {
             results.push(write_gradescope(path, outcome, report));
@@ -272,8 +277,12 @@ fn write_junit(
 }
 
 /// Writes a copy of the HTML report, whose links lead to the result directory.
-fn write_html(file: &Path, outcome: &CommandOutcome) -> Result<(), FatalError> {
-    let page = render_html(outcome, &link_base(file, &outcome.dir))?;
+fn write_html(
+    file: &Path,
+    outcome: &CommandOutcome,
+    settings: &Settings,
+) -> Result<(), FatalError> {
+    let page = render_html(outcome, &link_base(file, &outcome.dir), settings)?;
     write_report(file, page)
 }
 

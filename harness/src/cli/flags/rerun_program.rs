@@ -16,9 +16,8 @@ use crate::cli::store::unpack_if_bundle;
 use crate::cli::{FatalError, scenario};
 use crate::os::terminal::Stream;
 use crate::prepare::{UntrustedPart, refuse_outward_link};
-use crate::program::environment::restore_environment;
 use crate::program::sandbox_policy::Trust;
-use crate::program::{Program, program_argv, split_entry};
+use crate::program::{Program, Settings, program_argv, split_entry};
 use crate::rerun::replay::restore::restore;
 use crate::run::plan_file;
 use crate::run::recorded_run::RecordedRun;
@@ -54,6 +53,7 @@ impl RerunProgram {
         run: &Path,
         limits: Option<&LimitFlags>,
         output: &Output,
+        settings: &Settings,
     ) -> Result<RecordedRun, FatalError> {
         let recorded = RecordedRun::open(&unpack_if_bundle(run)?)?;
         let is_replayable = recorded
@@ -66,27 +66,30 @@ impl RerunProgram {
 
         output.info("Replaying the run, because its files were deleted to save space.");
         let default_limits = LimitFlags::without_arguments()?;
-        if limits.is_none() {
-            default_limits.init_sandbox(&[])?;
-        }
+        let settings = match limits {
+            Some(_) => settings,
+            None => &default_limits.init_sandbox(&[])?,
+        };
 
         // `--bin` may be a repaired program, so the recorded one comes first.
         let original = Self {
             trust: self.trust,
             ..Self::default()
         };
-        let program = match original.resolve(&recorded, "replay", run) {
+        let (program, settings) = match original.resolve(&recorded, "replay", run, settings) {
             Err(_) if self.bin.is_some() || self.dir.is_some() => {
-                self.resolve(&recorded, "replay", run)?
+                self.resolve(&recorded, "replay", run, settings)?
             }
             result => result?,
         };
-        let mut executor = Executor::new(limits.unwrap_or(&default_limits), None, *output)?;
+        let limits = limits.unwrap_or(&default_limits).to_run_limits();
+        let mut executor = Executor::new(limits, None, *output, &settings)?;
         restore(&recorded, &program, &mut executor)?;
         Ok(recorded)
     }
 
-    /// Returns the program to run, built if necessary. `command` and `run` are for messages.
+    /// Returns the program to run, built if necessary, and its settings. `command` and `run` are
+    /// for messages.
     ///
     /// Commands recorded by someone else run only with `--trust` or after interactive confirmation.
     /// The environment variables of a trusted run are restored.
@@ -95,10 +98,11 @@ impl RerunProgram {
         recorded: &RecordedRun,
         command: &str,
         run: &Path,
-    ) -> Result<Program, FatalError> {
+        settings: &Settings,
+    ) -> Result<(Program, Settings), FatalError> {
         let plan = &recorded.plan;
-        let is_own = recorded.is_recorded_by_current_user();
-        let program = self.select(plan, recorded.program())?;
+        let is_own = recorded.is_recorded_by_current_user(settings);
+        let program = self.select(plan, recorded.program(settings), settings)?;
         let file = recorded
             .directory
             .definition_file()
@@ -106,10 +110,12 @@ impl RerunProgram {
 
         let is_trusted =
             is_own || self.confirm(plan, &program, &file, command, &[run.to_owned()])?;
-        if is_trusted && let Some(variables) = recorded.variables() {
-            restore_environment(&variables);
+        let mut settings = settings.clone();
+        if is_trusted && let Some(variables) = recorded.variables(&settings) {
+            settings.set_variables(variables);
         }
-        self.prepare(plan, program, run)
+        settings.trust = Trust::of_run(plan.is_graded);
+        Ok((self.prepare(plan, program, run, &settings)?, settings))
     }
 
     /// Like [`Self::resolve`], for the plan in `file`, which `replay` has found in `operands`.
@@ -118,16 +124,24 @@ impl RerunProgram {
         plan: &Plan,
         file: &Path,
         operands: &[PathBuf],
-    ) -> Result<Program, FatalError> {
-        let program = self.select(plan, plan_file::program(plan))?;
-        if !plan_file::is_own(plan) {
+        settings: &Settings,
+    ) -> Result<(Program, Settings), FatalError> {
+        let program = self.select(plan, plan_file::program(plan), settings)?;
+        if !plan_file::is_own(plan, settings) {
             self.confirm(plan, &program, file, "replay", operands)?;
         }
-        self.prepare(plan, program, file)
+        let mut settings = settings.clone();
+        settings.trust = Trust::of_run(plan.is_graded);
+        Ok((self.prepare(plan, program, file, &settings)?, settings))
     }
 
     /// Applies the flags to the `recorded` program.
-    fn select(&self, plan: &Plan, recorded: Program) -> Result<Program, FatalError> {
+    fn select(
+        &self,
+        plan: &Plan,
+        recorded: Program,
+        settings: &Settings,
+    ) -> Result<Program, FatalError> {
         if let Some(dir) = &self.dir {
             scenario::validate_dir(dir)?;
         }
@@ -154,14 +168,20 @@ impl RerunProgram {
         let program = Program::new(bin, &self.args).with_cluster_dir(dir);
         // Resolve a bare name in the current `PATH`, before the recorded one replaces it.
         if program.is_bare_name() {
-            return Ok(program.to_absolute(&std::env::current_dir()?));
+            return Ok(program.to_absolute(&std::env::current_dir()?, settings));
         }
         Ok(program)
     }
 
     /// Builds the program. A recorded path that is missing is not a failure of the program.
-    fn prepare(&self, plan: &Plan, program: Program, origin: &Path) -> Result<Program, FatalError> {
-        let absolute = program.to_absolute(&std::env::current_dir()?);
+    fn prepare(
+        &self,
+        plan: &Plan,
+        program: Program,
+        origin: &Path,
+        settings: &Settings,
+    ) -> Result<Program, FatalError> {
+        let absolute = program.to_absolute(&std::env::current_dir()?, settings);
         let mut paths_by_flag = Vec::new();
         if self.bin.is_none() && program.has_bin() {
             let (file, _) = split_entry(&absolute.bin);
@@ -181,15 +201,14 @@ impl RerunProgram {
             return Err(FatalError::new(Exit::NoInput, error).with_hint(&hint));
         }
 
-        Trust::of_run(plan.is_graded).install();
         if plan.is_graded {
             // The recorded paths contain names that the submission chose.
             for (_, path) in paths_by_flag {
-                refuse_outward_link(path, UntrustedPart::Unknown)
+                refuse_outward_link(path, UntrustedPart::Unknown, settings)
                     .map_err(|error| FatalError::new(Exit::BadData, error.message))?;
             }
         }
-        crate::cli::program::prepare(program, &resolve_scenario(&plan.options)?.name)
+        crate::cli::program::prepare(program, &resolve_scenario(&plan.options)?.name, settings)
     }
 
     /// Asks whether to run the commands that someone else recorded, some of which may be in `file`.

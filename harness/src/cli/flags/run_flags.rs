@@ -275,6 +275,7 @@ mod tests {
     use super::*;
     use crate::cli::args::{Cli, Command};
     use crate::program::Program;
+    use crate::program::Settings;
     use crate::run::{ExecutionMode, test_command};
 
     /// Two values for every option. The first is not the default.
@@ -327,6 +328,7 @@ mod tests {
             options,
             ExecutionMode::Default,
             Path::new("run"),
+            &Settings::unsandboxed(),
         );
         let parsed = Cli::try_parse_from(shlex::split(&command).expect("valid quoting"));
         let Command::Test(args) = parsed.expect(&command).command else {

@@ -16,6 +16,7 @@ use workloads::Event;
 
 use super::executor::{Driver, NodeBackend};
 use super::{NodeReport, RunSpec, StopHandle};
+use crate::program::Settings;
 use crate::program::diagnose::stop_reason;
 use crate::supervisor::cancellation::EXIT_GRACE_PERIOD;
 use crate::supervisor::{
@@ -48,7 +49,15 @@ pub(crate) async fn run(
     let limits = spec.limits.clone();
     tracing::debug!(bin = ?spec.plan.bin, cpu_limit = ?limits.max_cpu_time, "running in real time");
     let processes = ProcessBackend {
-        supervisor: Supervisor::new(&spec.programs, spec.nodes_dir, ids, limits, sender)?,
+        settings: spec.settings,
+        supervisor: Supervisor::new(
+            &spec.programs,
+            spec.nodes_dir,
+            ids,
+            limits,
+            sender,
+            spec.settings,
+        )?,
         nodes: vec![NodeState::default(); ids.len()],
         proxy,
         ids,
@@ -123,6 +132,7 @@ struct NodeState {
 
 /// The backend that runs nodes as supervised processes.
 struct ProcessBackend<'a> {
+    settings: &'a Settings,
     supervisor: Supervisor,
     nodes: Vec<NodeState>,
     proxy: Proxy,
@@ -178,7 +188,12 @@ impl Driver<'_, ProcessBackend<'_>> {
             NodeEventKind::Unterminated(text) => self.record_unterminated(node, &text),
             NodeEventKind::Exited(exit) => {
                 self.backend.nodes[node].exit = Some(exit);
-                self.on_exit(node, exit.status, self.backend.supervisor.stderr_tail(node));
+                self.on_exit(
+                    node,
+                    exit.status,
+                    self.backend.supervisor.stderr_tail(node),
+                    self.backend.settings,
+                );
             }
         }
     }

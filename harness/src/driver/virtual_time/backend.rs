@@ -19,15 +19,16 @@ use super::wipe::InitialFiles;
 use super::work_dirs::WorkDirs;
 use crate::driver::executor::NodeBackend;
 use crate::driver::{NodeReport, RunSpec};
-use crate::program::Program;
 use crate::program::diagnose::stop_reason;
 use crate::program::sandbox_policy::{SandboxFactory, path_aliases};
+use crate::program::{Program, Settings};
 use crate::supervisor::cancellation::EXIT_GRACE_PERIOD;
 use crate::supervisor::traced_process::{exceeded_limit, spawn};
 use crate::supervisor::{LineSplitter, NodeLimits, OutputSegment, StderrLog};
 
 /// The backend that runs nodes as traced processes in virtual time.
 pub(super) struct VirtualBackend<'a> {
+    pub(super) settings: &'a Settings,
     pub(super) world: &'a mut World,
     pub(super) limits: NodeLimits,
     /// Process starts that have not been reported to the engine yet, as (node index, result).
@@ -113,8 +114,12 @@ impl<'a> VirtualBackend<'a> {
         let stubs_dir = world.stub_directory();
         let hubs = world.socket_hubs();
         let create_factory = |program: &Program| {
-            SandboxFactory::new(&program.to_absolute(&cwd), spec.nodes_dir)
-                .with_tracer(stubs_dir.as_deref(), &hubs)
+            SandboxFactory::new(
+                &program.to_absolute(&cwd, spec.settings),
+                spec.nodes_dir,
+                spec.settings,
+            )
+            .with_tracer(stubs_dir.as_deref(), &hubs)
         };
         let sandboxes = SandboxFactory::per_node(&spec.programs, create_factory);
         let mut upgrades = BTreeMap::new();
@@ -125,7 +130,7 @@ impl<'a> VirtualBackend<'a> {
             .iter()
             .chain(upgrades.values())
             .map(|sandbox| &sandbox.program);
-        world.set_aliases(path_aliases(work_dirs.root(), programs));
+        world.set_aliases(path_aliases(work_dirs.root(), programs, spec.settings));
 
         std::fs::create_dir_all(spec.nodes_dir)?;
         let mut nodes = Vec::new();
@@ -143,6 +148,7 @@ impl<'a> VirtualBackend<'a> {
             next_checked_node: 0,
             probes,
             work_dirs,
+            settings: spec.settings,
             layout,
             world,
             limits: spec.limits.clone(),

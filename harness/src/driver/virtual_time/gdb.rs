@@ -18,7 +18,7 @@ use crate::os::configure_pre_exec;
 use crate::os::terminal::Stream;
 use crate::program::find_in_path;
 
-/// The settings that apply before gdb opens the executable.
+/// The self.settings that apply before gdb opens the executable.
 const SETTINGS: [&str; 8] = [
     "auto-load off",
     "sysroot /",
@@ -39,7 +39,7 @@ impl VirtualBackend<'_> {
         debuggee: &Debuggee,
         prefix: &str,
     ) -> io::Result<(Command, UnixStream)> {
-        let gdb = find_in_path("gdb".as_ref(), Path::new("/"))
+        let gdb = find_in_path("gdb".as_ref(), Path::new("/"), self.settings)
             .ok_or_else(|| io::Error::other("gdb is not installed"))?;
         let (ours, theirs) = UnixStream::pair()?;
 

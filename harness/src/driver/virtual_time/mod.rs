@@ -336,7 +336,7 @@ impl Driver<'_, VirtualBackend<'_>> {
                 if let Some(reason) = stop_reason::from_sanitizer(id, status, &stderr_tail) {
                     return Err(reason);
                 }
-                self.on_exit(node, status, stderr_tail);
+                self.on_exit(node, status, stderr_tail, self.backend.settings);
             }
         }
         Ok(())

@@ -13,7 +13,8 @@ use engine::plan::Plan;
 use results::run_dir::{PROGRAMS_DIR, REMOVED_FILE, make_writable, remove_tree, trim_to_size};
 use sandbox::lookup;
 
-use crate::program::sandbox_policy::{create_private_dir, discard_large_dir, work_root};
+use crate::program::Settings;
+use crate::program::sandbox_policy::{Trust, create_private_dir, discard_large_dir, work_root};
 
 /// Number of slots, which limits the concurrent runs of one user.
 const SLOT_COUNT: u32 = 100;
@@ -23,6 +24,7 @@ const MAX_KEPT_BYTES: u64 = 4 << 20;
 /// The nodes' working directories for one run, in a locked slot.
 pub(crate) struct WorkDirs {
     slot: Slot,
+    trust: Trust,
     /// The directory of each host. The hosts that work in the copy of the project have equal
     /// entries.
     hosts: Vec<HostDir>,
@@ -44,8 +46,8 @@ struct HostDir {
 impl WorkDirs {
     /// Locks a free slot, creates an empty directory for each host, and links it from `nodes_dir`.
     /// The directory for the copy of the project is linked next to `nodes_dir`.
-    pub(crate) fn acquire(nodes_dir: &Path, plan: &Plan) -> io::Result<Self> {
-        let slot = lock_user_slot()?;
+    pub(crate) fn acquire(nodes_dir: &Path, plan: &Plan, settings: &Settings) -> io::Result<Self> {
+        let slot = lock_user_slot(settings)?;
 
         let mut final_dirs = Vec::new();
         for host in plan.layout.hosts() {
@@ -57,19 +59,19 @@ impl WorkDirs {
         }
 
         fs::create_dir_all(nodes_dir)?;
-        Self::create_in(slot, final_dirs)
+        Self::create_in(slot, settings.trust, final_dirs)
     }
 
     /// Locks a free slot for a worker, which divides it into slots again. Dropping the result
     /// deletes the files in it.
-    pub(crate) fn acquire_empty() -> io::Result<Self> {
-        let slot = lock_user_slot()?;
+    pub(crate) fn acquire_empty(settings: &Settings) -> io::Result<Self> {
+        let slot = lock_user_slot(settings)?;
         fs::create_dir(&slot.path)?;
-        Self::create_in(slot, Vec::new())
+        Self::create_in(slot, settings.trust, Vec::new())
     }
 
     /// Creates a directory in `slot` for each of `final_dirs`, with the same name.
-    fn create_in(slot: Slot, final_dirs: Vec<PathBuf>) -> io::Result<Self> {
+    fn create_in(slot: Slot, trust: Trust, final_dirs: Vec<PathBuf>) -> io::Result<Self> {
         let mut hosts = Vec::new();
         for final_dir in final_dirs {
             let name = final_dir.file_name().expect("a directory has a name");
@@ -85,7 +87,7 @@ impl WorkDirs {
                 final_dir,
             });
         }
-        Ok(Self { slot, hosts })
+        Ok(Self { slot, trust, hosts })
     }
 
     /// Returns the parent of the working directories.
@@ -122,7 +124,7 @@ impl WorkDirs {
 
         let mut first_error = Ok(());
         for host in hosts {
-            let result = move_dir(&host.work_dir, &host.final_dir);
+            let result = move_dir(&host.work_dir, &host.final_dir, self.trust);
             first_error = first_error.and(result);
         }
 
@@ -139,8 +141,8 @@ impl Drop for WorkDirs {
 }
 
 /// Locks a free slot in the user's private directory.
-fn lock_user_slot() -> io::Result<Slot> {
-    let root = create_private_dir(work_root())?.canonicalize()?;
+fn lock_user_slot(settings: &Settings) -> io::Result<Slot> {
+    let root = create_private_dir(work_root(settings))?.canonicalize()?;
     lock_free_slot(&root)
 }
 
@@ -164,7 +166,7 @@ fn lock_free_slot(root: &Path) -> io::Result<Slot> {
 }
 
 /// Replaces the symlink `to` with the directory `from`.
-fn move_dir(from: &Path, to: &Path) -> io::Result<()> {
+fn move_dir(from: &Path, to: &Path, trust: Trust) -> io::Result<()> {
     fs::remove_file(to)?;
     // In a large cluster, trimming removes whole directories.
     if !lookup::exists(from) {
@@ -172,7 +174,7 @@ fn move_dir(from: &Path, to: &Path) -> io::Result<()> {
     }
 
     // The programs of a cluster are evidence for its checks, and are usually larger than the limit.
-    if !to.ends_with(PROGRAMS_DIR) && discard_large_dir(from) {
+    if !to.ends_with(PROGRAMS_DIR) && discard_large_dir(from, trust) {
         return Ok(());
     }
     make_writable(from);
@@ -216,7 +218,11 @@ mod tests {
 
     fn acquire_in(root: &Path, run: &Path) -> io::Result<WorkDirs> {
         fs::create_dir_all(run)?;
-        WorkDirs::create_in(lock_free_slot(root)?, vec![run.join("n0"), run.join("n1")])
+        WorkDirs::create_in(
+            lock_free_slot(root)?,
+            Trust::Own,
+            vec![run.join("n0"), run.join("n1")],
+        )
     }
 
     #[test]

@@ -10,6 +10,7 @@ use super::roster::RosterEntry;
 use crate::grade::Finder;
 use crate::grade::layout::{SubmissionLayout, check_files};
 use crate::prepare::{Recipe, Workspace};
+use crate::program::Settings;
 
 /// The plan for one submission, or for one of its items. Paths are relative to the submission's top
 /// directory.
@@ -33,11 +34,12 @@ pub(super) fn plan_all(
     roster: &[RosterEntry],
     layout: &SubmissionLayout,
     suite: &Suite,
+    settings: &Settings,
 ) -> io::Result<Vec<SubmissionPlan>> {
     let mut plans = Vec::new();
     for entry in roster {
         let dir = tempfile::tempdir()?;
-        match Workspace::stage(&entry.uploads, dir.path(), &layout.expected) {
+        match Workspace::stage(&entry.uploads, dir.path(), &layout.expected, settings) {
             Ok(workspace) => plans.extend(plan_submission(&workspace, entry, layout, suite)),
             Err(error) => plans.push(SubmissionPlan {
                 name: entry.name.clone(),
@@ -108,7 +110,7 @@ impl SubmissionPlan {
             .map(|word| word.replace(&root, ""))
             .collect();
         self.command.extend(entry.args.clone());
-        if let Err(error) = recipe.check_tools() {
+        if let Err(error) = recipe.check_tools(&workspace.settings) {
             self.error = Some(error.message);
         }
     }

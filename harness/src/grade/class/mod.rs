@@ -29,6 +29,7 @@ use super::layout::SubmissionLayout;
 use super::worker::{GradeListener, GradeTask, grade_all, suite_access};
 use super::{GradeRequest, SuiteSource, placeholder_grade};
 use crate::error::FatalError;
+use crate::program::Settings;
 use crate::run::store::{result_dir, stored_results};
 use crate::workers::{EventLog, Executor, ProgressLine, Reporter};
 pub(crate) use dry_run::SubmissionPlan;
@@ -62,11 +63,12 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
     pub(crate) fn open(
         request: &'a ClassRequest<S>,
         reporter: &dyn Reporter,
+        settings: &Settings,
     ) -> Result<Self, FatalError> {
-        let (layout, template) = request.validate()?;
+        let (layout, template) = request.validate(settings)?;
         let location = request.location()?;
         let suite = &request.suite.name;
-        let settings_hash = request.settings_hash(&template, &location);
+        let settings_hash = request.settings_hash(&template, &location, settings);
 
         let has_same_settings = |dir: &PathBuf| {
             read_class_file(dir)
@@ -80,8 +82,8 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
 
         let lock = DirLock::acquire(&dir)?;
         let roster = request.load_roster(&dir, &layout)?;
-        let shared_hash = request.shared_inputs_hash(&template);
-        let plan_hash = ClassRequest::<S>::plan_hash(&roster, &shared_hash);
+        let shared_hash = request.shared_inputs_hash(&template, settings);
+        let plan_hash = ClassRequest::<S>::plan_hash(&roster, &shared_hash, settings);
         let mut grader = Self {
             _lock: lock,
             roster: roster.entries,
@@ -108,7 +110,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
         };
         check_results_dir(&grader.dir)?;
         grader.check_shard()?;
-        grader.pending = grader.restore(&shared_hash, reporter)?;
+        grader.pending = grader.restore(&shared_hash, reporter, settings)?;
         Ok(grader)
     }
 
@@ -135,12 +137,13 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
         &mut self,
         shared_hash: &str,
         reporter: &dyn Reporter,
+        settings: &Settings,
     ) -> Result<Vec<usize>, FatalError> {
         let suite = &self.request.suite;
 
         let mut pending = Vec::new();
         for (index, entry) in self.roster.iter().enumerate() {
-            let inputs_hash = self.request.inputs_hash(entry, shared_hash);
+            let inputs_hash = self.request.inputs_hash(entry, shared_hash, settings);
             let mut submission = Submission {
                 name: entry.name.clone(),
                 merged: entry.merged.clone(),
@@ -184,7 +187,11 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
         progress.set_total(self.pending.len(), None);
 
         let dir = self.dir.join(SUBMISSIONS_DIR);
-        let tasks = self.pending.iter().map(|index| self.task(*index)).collect();
+        let tasks = self
+            .pending
+            .iter()
+            .map(|index| self.task(*index, &executor.settings))
+            .collect();
         let suite = &self.request.suite;
         let mut writer = GradeWriter {
             grader: self,
@@ -194,12 +201,12 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
         grade_all(tasks, suite, &dir, &mut writer, executor)
     }
 
-    fn task(&self, index: usize) -> GradeTask<S, ClassSubmission> {
+    fn task(&self, index: usize, settings: &Settings) -> GradeTask<S, ClassSubmission> {
         let mut entry = self.roster[index].clone();
         entry.args.extend_from_slice(&self.request.args);
         let dir = submission_dir(&self.dir, &self.class.submissions[index]);
 
-        let mut access = suite_access(&self.template, &entry.options, &entry.args);
+        let mut access = suite_access(&self.template, &entry.options, &entry.args, settings);
         access.hidden = vec![self.location.clone(), self.dir.clone()];
         access.writable.push(dir.clone());
         for upload in &entry.uploads {

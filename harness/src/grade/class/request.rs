@@ -17,8 +17,8 @@ use crate::grade::{GradeRequest, GradeTarget, SuiteSource};
 use crate::os::list_dir;
 use crate::prepare::scenario::add_scenario;
 use crate::prepare::{Export, add_given_program, custom_model, is_archive};
-use crate::program::Program;
 use crate::program::fingerprint::Fingerprint;
+use crate::program::{Program, Settings};
 use crate::run::store::DEFAULT_STORE_DIR;
 use crate::workers::LimitFlags;
 
@@ -46,19 +46,23 @@ pub(crate) struct ClassRequest<S> {
 
 impl<S: SuiteSource> ClassRequest<S> {
     /// Returns what would run for each submission, without building or running anything.
-    pub(crate) fn dry_run(&self) -> Result<Vec<SubmissionPlan>, FatalError> {
-        let (layout, _) = self.validate()?;
+    pub(crate) fn dry_run(&self, settings: &Settings) -> Result<Vec<SubmissionPlan>, FatalError> {
+        let (layout, _) = self.validate(settings)?;
         let scratch = tempfile::tempdir()?;
         // Report missing submissions with the same error as a real run.
         self.location()?;
         let roster = self.load_roster(scratch.path(), &layout)?;
-        Ok(plan_all(&roster.entries, &layout, &self.suite)?)
+        Ok(plan_all(&roster.entries, &layout, &self.suite, settings)?)
     }
 
     /// Validates the suite once, so that its errors are not repeated for every submission. Returns
     /// the expected layout of a submission, and the request for a placeholder.
-    pub(super) fn validate(&self) -> Result<(SubmissionLayout, GradeRequest), FatalError> {
-        let (layout, template) = SubmissionLayout::new(&self.source, &self.suite, &self.target)?;
+    pub(super) fn validate(
+        &self,
+        settings: &Settings,
+    ) -> Result<(SubmissionLayout, GradeRequest), FatalError> {
+        let (layout, template) =
+            SubmissionLayout::new(&self.source, &self.suite, &self.target, settings)?;
         layout.validate(&self.target.build, &self.args)?;
         Ok((layout, template))
     }
@@ -136,8 +140,13 @@ impl<S: SuiteSource> ClassRequest<S> {
 
     /// Returns the fingerprint of the suite and the options, which identifies the results of the
     /// submissions at `location`.
-    pub(super) fn settings_hash(&self, template: &GradeRequest, location: &Path) -> String {
-        let mut fingerprint = Fingerprint::local();
+    pub(super) fn settings_hash(
+        &self,
+        template: &GradeRequest,
+        location: &Path,
+        settings: &Settings,
+    ) -> String {
+        let mut fingerprint = Fingerprint::local(settings);
         fingerprint.add_value(&(location, self.shard));
         self.add_settings(&mut fingerprint, template);
         fingerprint.finish()
@@ -153,21 +162,25 @@ impl<S: SuiteSource> ClassRequest<S> {
     }
 
     /// Returns the fingerprint of everything that the grades of all submissions depend on.
-    pub(super) fn shared_inputs_hash(&self, template: &GradeRequest) -> String {
-        let mut fingerprint = self.start_fingerprint();
+    pub(super) fn shared_inputs_hash(
+        &self,
+        template: &GradeRequest,
+        settings: &Settings,
+    ) -> String {
+        let mut fingerprint = self.start_fingerprint(settings);
         self.add_settings(&mut fingerprint, template);
         fingerprint.add_environment();
-        custom_model::add_approved(&mut fingerprint);
+        custom_model::add_approved(&mut fingerprint, settings);
 
-        for program in suite_access(template, &self.target.build, &self.args).programs {
-            add_given_program(&mut fingerprint, &program, &self.suite.name);
+        for program in suite_access(template, &self.target.build, &self.args, settings).programs {
+            add_given_program(&mut fingerprint, &program, &self.suite.name, settings);
         }
         for request in template.with_nested() {
             for item in &request.suite.items {
                 if let ItemKind::Run(run) = &item.kind
                     && let Ok(scenario) = workloads::resolve_scenario(&run.options)
                 {
-                    add_scenario(&mut fingerprint, scenario);
+                    add_scenario(&mut fingerprint, scenario, settings);
                 }
             }
         }
@@ -175,11 +188,11 @@ impl<S: SuiteSource> ClassRequest<S> {
     }
 
     /// Returns the fingerprint on which all shards of a class agree.
-    pub(super) fn plan_hash(roster: &Roster, shared_hash: &str) -> String {
+    pub(super) fn plan_hash(roster: &Roster, shared_hash: &str, settings: &Settings) -> String {
         let mut entries: Vec<_> = roster.entries.iter().chain(&roster.other_shards).collect();
         entries.sort_by_key(|entry| &entry.name);
 
-        let mut fingerprint = Fingerprint::portable();
+        let mut fingerprint = Fingerprint::portable(settings);
         fingerprint.add_value(&shared_hash);
         for entry in entries {
             fingerprint.add_value(&(&entry.name, &entry.options, &entry.args));
@@ -188,13 +201,18 @@ impl<S: SuiteSource> ClassRequest<S> {
     }
 
     /// Returns the fingerprint of everything that the grade of one submission depends on.
-    pub(super) fn inputs_hash(&self, entry: &RosterEntry, shared_hash: &str) -> String {
-        let mut options = self.start_fingerprint();
+    pub(super) fn inputs_hash(
+        &self,
+        entry: &RosterEntry,
+        shared_hash: &str,
+        settings: &Settings,
+    ) -> String {
+        let mut options = self.start_fingerprint(settings);
         options.add_value(&(&entry.options, &entry.args));
         entry.options.add_command_to(&mut options);
-        options.add_program(&Program::new("", &entry.args).to_absolute(Path::new(".")));
+        options.add_program(&Program::new("", &entry.args).to_absolute(Path::new("."), settings));
 
-        let mut fingerprint = Fingerprint::local();
+        let mut fingerprint = Fingerprint::local(settings);
         fingerprint.add_value(&(shared_hash, options.finish()));
         for upload in &entry.uploads {
             upload.add_to(&mut fingerprint);
@@ -203,8 +221,8 @@ impl<S: SuiteSource> ClassRequest<S> {
     }
 
     /// Starts a fingerprint of the teacher's files. Those of the students may be next to them.
-    fn start_fingerprint(&self) -> Fingerprint {
-        let mut fingerprint = Fingerprint::portable();
+    fn start_fingerprint(&self, settings: &Settings) -> Fingerprint {
+        let mut fingerprint = Fingerprint::portable(settings);
         for path in self
             .overrides
             .iter()

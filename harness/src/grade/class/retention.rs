@@ -14,6 +14,7 @@ use results::run_dir::{
     trim_to_size,
 };
 
+use crate::program::Settings;
 use crate::run::report::{save_failure_reports, save_grade_page};
 
 /// Maximum size of the logs, journals and reports of a submission while it is being graded.
@@ -37,16 +38,16 @@ pub(super) fn limit_while_grading(dir: &Path, items: &[ItemResult]) {
 
 /// Writes the reports, and reduces the files to their final size. The score does not depend on the
 /// reports, so errors are ignored.
-pub(super) fn finish(dir: &Path, grade: &GradeDocument) {
+pub(super) fn finish(dir: &Path, grade: &GradeDocument, settings: &Settings) {
     shrink(dir, &grade.items, &[], fair_share(dir));
-    let _ = save_failure_reports(grade);
-    let _ = save_grade_page(dir, grade);
+    let _ = save_failure_reports(grade, settings);
+    let _ = save_grade_page(dir, grade, settings);
 
     let pages = [REPORT_FILE, STAFF_REPORT_FILE];
     let remaining = MAX_KEPT_BYTES.saturating_sub(size_of_entries(dir, &pages));
     shrink(dir, &grade.items, &pages, remaining.max(MAX_KEPT_BYTES / 2));
     // The page may link only to the reports that are left.
-    let _ = save_grade_page(dir, grade);
+    let _ = save_grade_page(dir, grade, settings);
 }
 
 /// Reduces `dir` to `max_bytes`. The entries in `keep` are neither counted nor deleted.

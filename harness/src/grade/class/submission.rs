@@ -14,6 +14,7 @@ use crate::grade::SuiteSource;
 use crate::grade::layout::SubmissionLayout;
 use crate::grade::worker::{GradeTask, Prepared, Project, Subject};
 use crate::prepare::{PrepareError, Workspace};
+use crate::program::Settings;
 use crate::supervisor::cancellation::RunLimits;
 
 /// One student's files. They are copied to the results, of which only a part is kept.
@@ -45,10 +46,11 @@ impl Subject for ClassSubmission {
         task: &GradeTask<S, Self>,
         suite: &Suite,
         limits: RunLimits,
+        settings: &Settings,
     ) -> Result<Prepared, PrepareError> {
         let Self { entry, layout } = &task.subject;
         let options = &entry.options;
-        let workspace = Workspace::stage(&entry.uploads, &task.dir, &layout.expected)?;
+        let workspace = Workspace::stage(&entry.uploads, &task.dir, &layout.expected, settings)?;
         workspace.run_custom_build(options).await?;
 
         let project = Project {
@@ -71,6 +73,7 @@ impl Subject for ClassSubmission {
         dir: &Path,
         mut grade: GradeDocument,
         prepared: Option<Prepared>,
+        settings: &Settings,
     ) -> GradeDocument {
         if let Some(workspace) = prepared.and_then(|prepared| prepared.workspace)
             && self.entry.options.build.is_none()
@@ -79,7 +82,7 @@ impl Subject for ClassSubmission {
         }
 
         grade.bin = vec![self.entry.name.clone()];
-        retention::finish(dir, &grade);
+        retention::finish(dir, &grade, settings);
         grade
     }
 }

@@ -11,6 +11,7 @@ use super::outcome::UntestedReason;
 use super::wrapper::WrapperConfig;
 use super::{Baseline, Mutant, MutationTarget, cluster};
 use crate::grade::GradeRequest;
+use crate::program::Settings;
 
 /// Default delay of peer messages if the workload only guarantees eventual consistency.
 const EVENTUAL_DELAY_MS: u64 = 1000;
@@ -23,7 +24,11 @@ const SHORT_DELAY_MS: u64 = 10;
 /// # Errors
 ///
 /// Fails if the working directory or the path of this executable cannot be determined.
-pub fn derive_mutant(variant: Variant, baselines: &[Baseline]) -> io::Result<Option<Mutant>> {
+pub fn derive_mutant(
+    variant: Variant,
+    baselines: &[Baseline],
+    settings: &Settings,
+) -> io::Result<Option<Mutant>> {
     let mut requests = Vec::new();
     let mut is_implemented = false;
     for baseline in baselines {
@@ -38,7 +43,7 @@ pub fn derive_mutant(variant: Variant, baselines: &[Baseline]) -> io::Result<Opt
             ItemKind::Suite(_) => None,
             ItemKind::Run(_) | ItemKind::Transcript(_) => {
                 is_implemented = true;
-                derive_stdio_request(variant, baseline)?
+                derive_stdio_request(variant, baseline, settings)?
             }
         };
         requests.push(request);
@@ -57,7 +62,11 @@ pub fn derive_mutant(variant: Variant, baselines: &[Baseline]) -> io::Result<Opt
 }
 
 /// Returns the grade request for the wrapped program, or `None` if the item is unaffected.
-fn derive_stdio_request(variant: Variant, baseline: &Baseline) -> io::Result<Option<GradeRequest>> {
+fn derive_stdio_request(
+    variant: Variant,
+    baseline: &Baseline,
+    settings: &Settings,
+) -> io::Result<Option<GradeRequest>> {
     let target = &baseline.target;
     let requests = affected_request_types(variant, target);
     let is_affected = match variant {
@@ -96,7 +105,7 @@ fn derive_stdio_request(variant: Variant, baseline: &Baseline) -> io::Result<Opt
         players,
         delay_ms: delay_ms(variant, target),
     };
-    Ok(target.request_with_program(config.wrap(program)?))
+    Ok(target.request_with_program(config.wrap(program, settings)?))
 }
 
 /// Returns whether nodes must accept updates that they cannot replicate until later.

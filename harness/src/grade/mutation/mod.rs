@@ -22,6 +22,7 @@ use results::document::{ItemResult, UnstableItem, VariantResult};
 use workloads::random::Seed;
 
 use super::{GradeObserver, GradeRequest};
+use crate::program::Settings;
 use crate::supervisor::cancellation::Cancellation;
 pub use derive::derive_mutant;
 use outcome::{Deviation, UntestedReason};
@@ -62,6 +63,7 @@ impl Mutant {
         is_quick: bool,
         observer: &mut dyn GradeObserver,
         stop: &mut Cancellation,
+        settings: &Settings,
     ) -> Option<VariantResult> {
         let mut deviations: Vec<Deviation<'_>> = Vec::new();
         let mut unstable = Vec::new();
@@ -75,7 +77,9 @@ impl Mutant {
                 continue;
             }
 
-            let results = target.grade(request, dir, seeds, observer, stop).await?;
+            let results = target
+                .grade(request, dir, seeds, observer, stop, settings)
+                .await?;
             let points: Vec<_> = results.iter().map(|result| result.points).collect();
             if points.iter().any(|score| *score != points[0]) {
                 unstable.push(UnstableItem {

@@ -11,6 +11,7 @@ use super::reference::{ACK_ONLY_NODE, is_reference_bug, reference_program};
 use super::{Baseline, Mutant, MutationTarget, derive_mutant};
 use crate::error::FatalError;
 use crate::grade::{GradeObserver, GradeRequest, check_start};
+use crate::program::Settings;
 use crate::supervisor::cancellation::Cancellation;
 
 /// The programs with which a suite is checked.
@@ -38,18 +39,20 @@ impl SuiteCheck<'_> {
         &self,
         progress: &mut dyn GradeObserver,
         cancellation: &mut Cancellation,
+        settings: &Settings,
     ) -> Result<Option<SuiteCheckDocument>, FatalError> {
-        self.require_start("the correct program", &self.correct, cancellation)
+        self.require_start("the correct program", &self.correct, cancellation, settings)
             .await?;
         for (name, request) in &self.broken {
-            self.require_start(name, request, cancellation).await?;
+            self.require_start(name, request, cancellation, settings)
+                .await?;
         }
 
         let baseline_dir = self.dir.join("0");
         let mut baselines = Vec::new();
         for target in MutationTarget::split_request(&self.correct) {
             let baseline = target
-                .run_baseline(&baseline_dir, &self.seeds, progress, cancellation)
+                .run_baseline(&baseline_dir, &self.seeds, progress, cancellation, settings)
                 .await;
             match baseline {
                 Some(baseline) => baselines.push(baseline),
@@ -58,7 +61,7 @@ impl SuiteCheck<'_> {
         }
 
         let mut variants = Vec::new();
-        for (number, mutant) in (1..).zip(self.collect_mutants(&baselines)?) {
+        for (number, mutant) in (1..).zip(self.collect_mutants(&baselines, settings)?) {
             let dir = self.dir.join(number.to_string());
             let variant = mutant
                 .check(
@@ -68,6 +71,7 @@ impl SuiteCheck<'_> {
                     self.fail_fast,
                     progress,
                     cancellation,
+                    settings,
                 )
                 .await;
             match variant {
@@ -87,10 +91,11 @@ impl SuiteCheck<'_> {
         name: &str,
         request: &GradeRequest,
         cancellation: &mut Cancellation,
+        settings: &Settings,
     ) -> Result<(), FatalError> {
         let mut request = request.clone();
         request.dir.clone_from(&self.dir);
-        if let Some(start) = check_start(&request, cancellation).await {
+        if let Some(start) = check_start(&request, cancellation, settings).await {
             let message = format!(
                 "cannot check the suite, because {name} failed at startup: {}",
                 start.summary
@@ -100,11 +105,15 @@ impl SuiteCheck<'_> {
         Ok(())
     }
 
-    fn collect_mutants(&self, baselines: &[Baseline]) -> Result<Vec<Mutant>, FatalError> {
+    fn collect_mutants(
+        &self,
+        baselines: &[Baseline],
+        settings: &Settings,
+    ) -> Result<Vec<Mutant>, FatalError> {
         let mut mutants = Vec::new();
         for variant in &self.variants {
             let name = variant.as_str();
-            if let Some(mutant) = derive_mutant(*variant, baselines)? {
+            if let Some(mutant) = derive_mutant(*variant, baselines, settings)? {
                 mutants.push(mutant);
             } else if self.named_variants.iter().any(|named| named == name) {
                 let reason = "no item of this suite supports it";

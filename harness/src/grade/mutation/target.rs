@@ -14,7 +14,7 @@ use workloads::suite::{Item, ItemKind, Seeds};
 use workloads::{Event, VariantTable, VariantTables, Workload, resolve_workload};
 
 use crate::grade::{GradeObserver, GradeRequest, grade_item};
-use crate::program::Program;
+use crate::program::{Program, Settings};
 use crate::supervisor::cancellation::Cancellation;
 
 /// A single suite item that variants are tested against. Nested suites are flattened into their
@@ -85,6 +85,7 @@ impl MutationTarget {
         seeds: &[Seed],
         watcher: &mut dyn GradeObserver,
         stop: &mut Cancellation,
+        settings: &Settings,
     ) -> Option<Baseline> {
         let mut observer = BaselineObserver {
             watcher,
@@ -92,7 +93,7 @@ impl MutationTarget {
             has_restart: false,
         };
         let results = self
-            .grade(&self.request, dir, seeds, &mut observer, stop)
+            .grade(&self.request, dir, seeds, &mut observer, stop, settings)
             .await?;
         // Unlike `max_by_key`, this takes the first of the worst results.
         let result = results
@@ -161,6 +162,7 @@ impl MutationTarget {
         seeds: &[Seed],
         observer: &mut dyn GradeObserver,
         stop: &mut Cancellation,
+        settings: &Settings,
     ) -> Option<Vec<ItemResult>> {
         let uses_seed = match &self.item().kind {
             ItemKind::Run(run) => matches!(run.seeds, Seeds::Count(_)),
@@ -179,7 +181,7 @@ impl MutationTarget {
                 seed,
                 ..request.clone()
             };
-            results.push(grade_item(&request, observer, stop).await?);
+            results.push(grade_item(&request, observer, stop, settings).await?);
         }
         Some(results)
     }

@@ -13,14 +13,14 @@ use crate::prepare::{
     source_paths,
 };
 use crate::program::sandbox_policy::WorkerAccess;
-use crate::program::{Program, split_entry};
-use crate::workers::inputs;
+use crate::program::{Program, Settings, split_entry};
 
 /// Returns the paths that the suite of `request`, `--build` and the program's `args` name.
 pub(crate) fn suite_access(
     request: &GradeRequest,
     build: &BuildOptions,
     args: &[String],
+    settings: &Settings,
 ) -> WorkerAccess {
     let without_bin = Program {
         grants: build.grants(),
@@ -28,7 +28,7 @@ pub(crate) fn suite_access(
     };
     let mut programs = Vec::new();
     for request in request.with_nested() {
-        programs.extend(for_each_item(request, &without_bin));
+        programs.extend(for_each_item(request, &without_bin, settings));
         for item in &request.suite.items {
             match &item.kind {
                 ItemKind::Transcript(case) => {
@@ -36,7 +36,7 @@ pub(crate) fn suite_access(
                 }
                 ItemKind::Run(run) => {
                     if let Ok(scenario) = workloads::resolve_scenario(&run.options) {
-                        programs.extend(named_programs(scenario));
+                        programs.extend(named_programs(scenario, settings));
                     }
                 }
                 ItemKind::Suite(_) => {}
@@ -58,20 +58,21 @@ pub(crate) fn suite_access(
 pub(crate) fn given_access(
     request: &GradeRequest,
     target: &GradeTarget,
+    settings: &Settings,
 ) -> Result<WorkerAccess, PrepareError> {
-    let mut access = suite_access(request, &target.build, &[]);
+    let mut access = suite_access(request, &target.build, &[], settings);
     for request in request.with_nested() {
         // The directories of nested suites are inside `--dir`, if that is given.
         if let Some(dir) = target.dir.as_ref().or(request.programs_dir.as_ref()) {
             let dir = std::path::absolute(dir).unwrap_or_else(|_| dir.clone());
-            refuse_outward_link(&dir, UntrustedPart::Unknown)?;
+            refuse_outward_link(&dir, UntrustedPart::Unknown, settings)?;
             access.readable.push(dir);
         }
         if let Some(given) = &request.program
             && given.folder.is_none()
         {
-            for program in for_each_item(request, given) {
-                add_given_program(&mut access, program)?;
+            for program in for_each_item(request, given, settings) {
+                add_given_program(&mut access, program, settings)?;
             }
         }
     }
@@ -87,23 +88,32 @@ pub(crate) fn submission_access(
     build: &BuildOptions,
     path: &Path,
     args: &[String],
+    settings: &Settings,
 ) -> Result<WorkerAccess, PrepareError> {
-    let mut access = suite_access(template, build, args);
+    let mut access = suite_access(template, build, args, settings);
     let cwd = std::env::current_dir().unwrap_or_default();
-    add_given_program(&mut access, Program::new(path, &[]).to_absolute(&cwd))?;
+    add_given_program(
+        &mut access,
+        Program::new(path, &[]).to_absolute(&cwd, settings),
+        settings,
+    )?;
     Ok(access)
 }
 
-fn add_given_program(access: &mut WorkerAccess, mut program: Program) -> Result<(), PrepareError> {
+fn add_given_program(
+    access: &mut WorkerAccess,
+    mut program: Program,
+    settings: &Settings,
+) -> Result<(), PrepareError> {
     for grant in program.all_grants() {
         let (granted_path, _) = split_entry(grant.path());
-        refuse_outward_link(granted_path, UntrustedPart::Unknown)?;
+        refuse_outward_link(granted_path, UntrustedPart::Unknown, settings)?;
     }
 
     let (path, _) = split_entry(&program.bin);
     if lookup::exists(path) {
         let sources = source_paths(path);
-        refuse_module_with_suite(path, &sources)?;
+        refuse_module_with_suite(path, &sources, settings)?;
         access.readable.extend(sources);
     } else if !program.is_bare_name()
         && let Some(parent) = path.parent()
@@ -122,7 +132,11 @@ fn add_given_program(access: &mut WorkerAccess, mut program: Program) -> Result<
 
 /// Fails if `file` would be built with a module above its own directory that contains the suite. A
 /// student can make a file part of the teacher's module by leaving out a manifest.
-fn refuse_module_with_suite(file: &Path, sources: &[PathBuf]) -> Result<(), PrepareError> {
+fn refuse_module_with_suite(
+    file: &Path,
+    sources: &[PathBuf],
+    settings: &Settings,
+) -> Result<(), PrepareError> {
     let [module] = sources else {
         return Ok(());
     };
@@ -135,7 +149,9 @@ fn refuse_module_with_suite(file: &Path, sources: &[PathBuf]) -> Result<(), Prep
     if !is_above {
         return Ok(());
     }
-    let contains_suite = inputs::read_files()
+    let contains_suite = settings
+        .sources
+        .read_files()
         .iter()
         .filter_map(|path| fs::canonicalize(path).ok())
         .any(|path| path.starts_with(module));
@@ -156,7 +172,7 @@ fn refuse_module_with_suite(file: &Path, sources: &[PathBuf]) -> Result<(), Prep
 }
 
 /// Returns the forms that `program` takes in the items of a suite, with absolute paths.
-fn for_each_item(request: &GradeRequest, program: &Program) -> Vec<Program> {
+fn for_each_item(request: &GradeRequest, program: &Program, settings: &Settings) -> Vec<Program> {
     let mut programs = Vec::new();
     for item in &request.suite.items {
         for label in item.labels() {
@@ -168,6 +184,6 @@ fn for_each_item(request: &GradeRequest, program: &Program) -> Vec<Program> {
     let cwd = std::env::current_dir().unwrap_or_default();
     programs
         .iter()
-        .map(|program| program.to_absolute(&cwd))
+        .map(|program| program.to_absolute(&cwd, settings))
         .collect()
 }

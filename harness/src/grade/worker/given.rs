@@ -9,6 +9,7 @@ use super::{GradeTask, Prepared, Project, Subject};
 use crate::grade::SuiteSource;
 use crate::grade::layout::SubmissionLayout;
 use crate::prepare::{PrepareError, Upload, Workspace, prepare_program};
+use crate::program::Settings;
 use crate::supervisor::cancellation::RunLimits;
 
 /// The programs that `--bin` and `--dir` name. All of their results are kept.
@@ -31,15 +32,17 @@ impl Subject for GivenProgram {
         task: &GradeTask<S, Self>,
         suite: &Suite,
         limits: RunLimits,
+        settings: &Settings,
     ) -> Result<Prepared, PrepareError> {
         let Self::Submission { path, layout, args } = &task.subject else {
-            return prepare_named(task, suite, limits).await;
+            return prepare_named(task, suite, limits, settings).await;
         };
 
         let options = &task.target.build;
         let uploads = [Upload::new(path)];
         let project = Project {
-            workspace: Workspace::open_cached(&uploads, options, &layout.expected).await?,
+            workspace: Workspace::open_cached(&uploads, options, &layout.expected, settings)
+                .await?,
             // The path alone would not reproduce a custom build.
             original: options.build.is_none().then_some(path),
             layout,
@@ -48,7 +51,7 @@ impl Subject for GivenProgram {
         };
         let mut prepared = project.prepare(task, suite, limits).await?;
         if options.is_automatic() {
-            prepared.request.replay = task.suite.command(&task.target);
+            prepared.request.replay = task.suite.command(&task.target, settings);
         }
 
         // Other commands wait for the cache until the workspace is dropped.
@@ -61,14 +64,17 @@ async fn prepare_named<S: SuiteSource>(
     task: &GradeTask<S, GivenProgram>,
     suite: &Suite,
     limits: RunLimits,
+    settings: &Settings,
 ) -> Result<Prepared, PrepareError> {
     let mut target = task.target.clone();
-    let mut request = task.request(suite, &target)?;
-    if request.needs_item_programs(&target.build) {
-        request.prepare_given(&target.build, limits).await?;
+    let mut request = task.request(suite, &target, settings)?;
+    if request.needs_item_programs(&target.build, settings) {
+        request
+            .prepare_given(&target.build, limits, settings)
+            .await?;
     } else if let Some(given) = target.program.take() {
-        target.program = Some(prepare_program(given, &suite.name, &target.build).await?);
-        request = task.request(suite, &target)?;
+        target.program = Some(prepare_program(given, &suite.name, &target.build, settings).await?);
+        request = task.request(suite, &target, settings)?;
     }
     Ok(Prepared {
         request,

@@ -24,11 +24,13 @@ use workloads::suite::Suite;
 
 use super::{GradeRequest, GradeTarget, StepOutcome, SuiteSource, grade, unprepared_grade};
 use crate::error::FatalError;
+use crate::os;
 use crate::os::deadline;
 use crate::prepare::{PrepareError, PrepareErrorKind, Workspace};
+use crate::program::Settings;
 use crate::program::sandbox_policy::{Trust, WorkerAccess};
 use crate::supervisor::cancellation::{Cancellation, RunLimits};
-use crate::workers::{Executor, Task, inputs};
+use crate::workers::{Executor, Task};
 pub(crate) use access::{given_access, submission_access, suite_access};
 pub(crate) use given::GivenProgram;
 pub(crate) use notices::GradeNotice;
@@ -60,6 +62,7 @@ pub(crate) trait Subject: Clone + Serialize + DeserializeOwned {
         task: &GradeTask<S, Self>,
         suite: &Suite,
         limits: RunLimits,
+        settings: &Settings,
     ) -> Result<Prepared, PrepareError>;
 
     /// Is called after each item, with all results so far.
@@ -71,6 +74,7 @@ pub(crate) trait Subject: Clone + Serialize + DeserializeOwned {
         _dir: &Path,
         grade: GradeDocument,
         _prepared: Option<Prepared>,
+        _settings: &Settings,
     ) -> GradeDocument {
         grade
     }
@@ -104,9 +108,9 @@ impl<S: SuiteSource, P: Subject> Task for GradeTask<S, P> {
         Some(&self.access)
     }
 
-    fn hidden_paths(&self) -> Vec<PathBuf> {
+    fn hidden_paths(&self, settings: &Settings) -> Vec<PathBuf> {
         if self.is_submission {
-            inputs::read_files()
+            settings.sources.read_files()
         } else {
             Vec::new()
         }
@@ -114,20 +118,25 @@ impl<S: SuiteSource, P: Subject> Task for GradeTask<S, P> {
 
     fn execute(self, _: &Path, executor: &mut Executor) -> Result<GradeDocument, FatalError> {
         if self.is_submission {
-            Trust::Submission.install();
+            executor.settings.trust = Trust::Submission;
+            os::set_inherited_mark();
         }
-        executor.block_on(async |stop| self.grade(stop).await)
+        executor.block_on(async |stop, settings| self.grade(stop, settings).await)
     }
 }
 
 impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
-    async fn grade(&self, stop: &mut Cancellation) -> Result<GradeDocument, FatalError> {
+    async fn grade(
+        &self,
+        stop: &mut Cancellation,
+        settings: &Settings,
+    ) -> Result<GradeDocument, FatalError> {
         // Runs and builds announce their own limits. This one covers the work around them.
         let wall_limit = stop.limits.wall_limit(0.0);
         deadline::start_step(wall_limit);
-        let suite = self.suite.load()?;
+        let suite = self.suite.load(settings)?;
         let mut prepared = tokio::select! {
-            prepared = P::prepare(self, &suite, stop.limits) => {
+            prepared = P::prepare(self, &suite, stop.limits, settings) => {
                 PrepareError::check_lookups().and(prepared)
             }
             cause = stop.cancelled() => {
@@ -138,7 +147,7 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
         let document = match &mut prepared {
             Ok(Prepared { request, doubt, .. }) => {
                 request.dir.clone_from(&self.dir);
-                let document = grade(request, &mut NoticeSender::new(self), stop).await;
+                let document = grade(request, &mut NoticeSender::new(self), stop, settings).await;
                 match doubt {
                     // A wrong guess must not become the student's score.
                     Some(reason) if document.score() == Some(0) && !document.interrupted => {
@@ -152,7 +161,9 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
         };
 
         deadline::start_step(wall_limit.saturating_mul(suite.items.len() as u32));
-        let document = self.subject.finish(&self.dir, document, prepared.ok());
+        let document = self
+            .subject
+            .finish(&self.dir, document, prepared.ok(), settings);
         match PrepareError::check_lookups() {
             Ok(()) => Ok(document),
             Err(error) => Ok(unprepared_grade(&suite, &error)),
@@ -164,15 +175,19 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
         &self,
         suite: &Suite,
         target: &GradeTarget,
+        settings: &Settings,
     ) -> Result<GradeRequest, PrepareError> {
         let mut request = self
             .suite
-            .request(suite, target)
+            .request(suite, target, settings)
             .map_err(|error| PrepareError::new(PrepareErrorKind::NoProgram, error.message))?;
-        request.replay = self.suite.command(&GradeTarget {
-            dir: request.programs_dir.clone(),
-            ..target.clone()
-        });
+        request.replay = self.suite.command(
+            &GradeTarget {
+                dir: request.programs_dir.clone(),
+                ..target.clone()
+            },
+            settings,
+        );
         Ok(request)
     }
 }

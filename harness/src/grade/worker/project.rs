@@ -52,7 +52,7 @@ impl Project<'_> {
             doubt = workspace.doubt(&suite.name, self.options);
         }
 
-        let mut request = task.request(suite, &target)?;
+        let mut request = task.request(suite, &target, &self.workspace.settings)?;
         if has_item_programs {
             request
                 .prepare_from(workspace, self.original, self.options, limits)
@@ -75,9 +75,9 @@ impl Project<'_> {
         let recipe = self.workspace.detect(exercise, self.options)?;
         let in_place = unchanged_dir
             .and_then(|dir| std::path::absolute(dir).ok())
-            .and_then(|dir| run_in_place(&dir, exercise, self.options));
+            .and_then(|dir| run_in_place(&dir, exercise, self.options, &self.workspace.settings));
         let mut program = match in_place {
-            Some(script) => script.into_program()?,
+            Some(script) => script.into_program(&self.workspace.settings)?,
             None => self.workspace.build(&recipe, self.options).await?,
         };
 

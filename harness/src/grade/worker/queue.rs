@@ -17,6 +17,7 @@ use workloads::suite::Suite;
 use super::{GradeNotice, GradeTask, Subject};
 use crate::error::FatalError;
 use crate::grade::{StepOutcome, SuiteSource};
+use crate::program::Settings;
 use crate::workers::{Batch, Executor, MAX_SUMMARY_CHARS, TaskResult, WorkerError, WorkerLimit};
 
 /// Receives the progress and the grades of the tasks, which it knows by their indices.
@@ -43,6 +44,7 @@ pub(crate) fn grade_all<S: SuiteSource, P: Subject>(
         current_steps: vec![None; tasks.len()],
         tasks,
         suite,
+        settings: executor.settings.clone(),
         listener,
     };
     executor.run_batch(dir, &mut queue)
@@ -56,6 +58,7 @@ struct GradeQueue<'a, S, P> {
     retries: VecDeque<usize>,
     is_retrying: bool,
     suite: &'a Suite,
+    settings: Settings,
     listener: &'a mut dyn GradeListener,
 }
 
@@ -123,7 +126,9 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
                 self.retry_later(index);
                 return Ok(());
             }
-            (Err(error), None) => task.grade_without_worker(self.suite, &aborted_by(&error)),
+            (Err(error), None) => {
+                task.grade_without_worker(self.suite, &aborted_by(&error), &self.settings)
+            }
         };
 
         if grade.is_worth_retrying() && !grade.interrupted && !self.is_retrying {
@@ -146,7 +151,12 @@ impl<S, P> GradeQueue<'_, S, P> {
 
 impl<S, P: Subject> GradeTask<S, P> {
     /// Returns the grade for a worker that has died outside of any step.
-    fn grade_without_worker(&self, suite: &Suite, failure: &StepOutcome) -> GradeDocument {
+    fn grade_without_worker(
+        &self,
+        suite: &Suite,
+        failure: &StepOutcome,
+        settings: &Settings,
+    ) -> GradeDocument {
         let items = suite.items.iter().map(|item| {
             let outcome = self.steps.get(&self.dir.join(&item.id)).unwrap_or(failure);
             outcome.clone().into_result(item)
@@ -154,7 +164,7 @@ impl<S, P: Subject> GradeTask<S, P> {
         let grade = GradeDocument::new(&suite.name, &suite.title, &[], items.collect());
         // The files may have killed the worker, so this process must not read them for a report.
         let _ = self.subject.clear(&self.dir, &[]);
-        self.subject.finish(&self.dir, grade, None)
+        self.subject.finish(&self.dir, grade, None, settings)
     }
 }
 

@@ -16,7 +16,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::os::dir_entries;
-use crate::program::sandbox_policy::{WorkerSettings, evict_unused, user_cache};
+use crate::program::Settings;
+use crate::program::sandbox_policy::{evict_unused, user_cache};
 
 /// The name of the cache among those of the user.
 const CACHE_NAME: &str = "programs";
@@ -37,9 +38,9 @@ pub(crate) struct CacheEntry {
 
 impl CacheEntry {
     /// Locks the entry for a fingerprint. Blocks while another process holds it.
-    pub(crate) fn lock(fingerprint: &str) -> io::Result<Self> {
+    pub(crate) fn lock(fingerprint: &str, settings: &Settings) -> io::Result<Self> {
         let name = entry_name(&fingerprint);
-        let dir = match WorkerSettings::current() {
+        let dir = match &settings.worker {
             Some(worker) => worker.cache_dir.join(name),
             None => find_entry(&user_cache(CACHE_NAME)?, &name),
         };

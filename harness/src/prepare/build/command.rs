@@ -8,13 +8,14 @@ use results::document::StopReason;
 use workloads::event::{BuildFailure, ExitStatus, StartError};
 
 use super::error::{CommandError, CommandFailure};
-use crate::program::Program;
 use crate::program::diagnose::stop_reason;
 use crate::program::sandbox_policy::passthrough_names;
+use crate::program::{Program, Settings};
 use crate::supervisor::{NodeLimits, StderrLog};
 
 /// A command that runs to completion.
 pub(crate) struct BuildCommand<'a> {
+    pub(crate) settings: &'a Settings,
     pub(crate) program: Program,
     /// The name of its logs, which are `NAME.stdout.log` and `NAME.stderr.log`.
     pub(crate) name: &'a str,
@@ -51,7 +52,7 @@ impl BuildCommand<'_> {
         ];
         for (name, value) in defaults {
             // Later entries take precedence.
-            if !passthrough_names().contains(&name) {
+            if !passthrough_names(self.settings).contains(&name) {
                 self.program.env.insert(0, (name.to_owned(), value));
             }
         }

@@ -32,6 +32,7 @@ pub(super) async fn run(command: &BuildCommand<'_>) -> Result<(), CommandError> 
         &[command.name.to_owned()],
         command.limits(),
         sender,
+        command.settings,
     )?;
     supervisor.start(NODE);
 
@@ -41,7 +42,7 @@ pub(super) async fn run(command: &BuildCommand<'_>) -> Result<(), CommandError> 
         () = wait_for_stall(&supervisor, command.cpu_limit) => CommandEnd::Stalled,
     };
     supervisor.shutdown().await;
-    kill_strays();
+    kill_strays(command.settings);
 
     let output = [stdout.tail(), supervisor.stderr_tail(NODE)].concat();
     command.result(end, output)

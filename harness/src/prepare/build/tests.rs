@@ -7,7 +7,7 @@ use support::host::{self, Feature};
 use support::require;
 
 use super::{BuildCommand, real_time};
-use crate::program::Program;
+use crate::program::{Program, Settings};
 
 #[tokio::test]
 async fn unprivileged_command_is_not_root_and_owns_its_directory() {
@@ -23,6 +23,7 @@ async fn unprivileged_command_is_not_root_and_owns_its_directory() {
         ..Program::new("sh", &["-c".to_owned(), script.to_owned()])
     };
     let command = BuildCommand {
+        settings: &Settings::unsandboxed(),
         program,
         name: "step",
         logs_dir: dir.path(),

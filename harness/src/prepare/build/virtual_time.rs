@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use vtime::{Event, EventKind, Failure, Impact, Progress, Settings, SocketEvent, TimeSlice, World};
+use vtime::{Event, EventKind, Failure, Impact, Progress, SocketEvent, TimeSlice, World};
 use workloads::event::ExitStatus;
 
 use super::command::{BuildCommand, CommandEnd};
@@ -25,12 +25,16 @@ pub(super) async fn run(
     seed: u64,
     work_dir: &Path,
 ) -> Result<Vec<String>, CommandError> {
-    let settings = Settings {
+    let world_settings = vtime::Settings {
         seed,
-        ..Settings::default()
+        ..vtime::Settings::default()
     };
-    let mut world = World::new(settings, 1).map_err(io::Error::other)?;
-    world.set_aliases(path_aliases(work_dir, std::iter::once(&command.program)));
+    let mut world = World::new(world_settings, 1).map_err(io::Error::other)?;
+    world.set_aliases(path_aliases(
+        work_dir,
+        std::iter::once(&command.program),
+        command.settings,
+    ));
     world.set_compute_allowance(COMPUTE_ALLOWANCE);
 
     run_in_world(command, &mut world).await?;
@@ -49,8 +53,12 @@ async fn run_in_world(command: &BuildCommand<'_>, world: &mut World) -> Result<(
     let logs_dir = command.logs_dir;
     let mut stdout = command.open_log("stdout")?;
     let mut stderr = command.open_log("stderr")?;
-    let factory = SandboxFactory::new(&command.program.to_absolute(logs_dir), logs_dir)
-        .with_tracer(world.stub_directory().as_deref(), &world.socket_hubs());
+    let factory = SandboxFactory::new(
+        &command.program.to_absolute(logs_dir, command.settings),
+        logs_dir,
+        command.settings,
+    )
+    .with_tracer(world.stub_directory().as_deref(), &world.socket_hubs());
     let start_error = spawn(world, NODE, &factory, logs_dir).err();
     world.close_stdin(NODE);
 

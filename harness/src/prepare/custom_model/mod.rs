@@ -5,61 +5,43 @@
 
 mod process;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::OnceLock;
 
 use checker::ProgramModel;
 use sandbox::lookup;
-use workloads::ModelLaunchError;
+use workloads::{ModelLaunchError, ModelLauncher};
 
 use crate::prepare::add_given_program;
-use crate::program::Program;
 use crate::program::fingerprint::Fingerprint;
 use crate::program::sandbox_policy::state_dir;
+use crate::program::settings::BuiltModels;
+use crate::program::{Program, Settings};
 pub(crate) use process::{MODEL_TIMEOUT, start_model};
 use process::{build_model, start_built_model, start_error};
 
-/// The models that this process approved, in case the state directory is not writable.
-static APPROVED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
-
-/// The program of each approved model by path, or the message of its failed build. Workers get
-/// this map as JSON.
-pub(crate) type BuiltModels = BTreeMap<String, Result<Program, String>>;
-
-static BUILT: OnceLock<BuiltModels> = OnceLock::new();
-
-/// Returns the absolute paths of the models that this process has approved.
-pub(crate) fn approved_paths() -> BTreeSet<String> {
-    APPROVED
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner)
-        .clone()
-}
-
 /// Adds the files of the models that this process has approved to `fingerprint`.
-pub(crate) fn add_approved(fingerprint: &mut Fingerprint) {
-    for path in approved_paths() {
-        add_given_program(fingerprint, &Program::new(path, &[]), "model");
+pub(crate) fn add_approved(fingerprint: &mut Fingerprint, settings: &Settings) {
+    for path in settings.sources.models() {
+        add_given_program(fingerprint, &Program::new(path, &[]), "model", settings);
     }
 }
 
 /// Builds the models that this process has approved, once for all of its confined workers.
-pub(crate) fn build_approved() -> &'static BuiltModels {
-    BUILT.get_or_init(|| {
-        let mut models = BuiltModels::new();
-        for path in approved_paths() {
-            let built = build_model(path.as_ref()).map_err(|error| error.to_string());
-            models.insert(path, built);
-        }
-        models
-    })
-}
+pub(crate) fn build_approved(settings: &Settings) -> BuiltModels {
+    static BUILT: OnceLock<BuiltModels> = OnceLock::new();
 
-/// Allows this worker to run the models that its parent has built.
-pub(crate) fn inherit(models: BuiltModels) {
-    BUILT.get_or_init(|| models);
+    BUILT
+        .get_or_init(|| {
+            let mut models = BuiltModels::new();
+            for path in settings.sources.models() {
+                let built = build_model(path.as_ref(), settings).map_err(|error| error.to_string());
+                models.insert(path, built);
+            }
+            models
+        })
+        .clone()
 }
 
 /// Returns the file whose existence records that the user approved the model at `path`.
@@ -69,11 +51,8 @@ fn marker(path: &str) -> Option<PathBuf> {
 }
 
 /// Allows this and later commands to run the model at `path`, which must be absolute.
-pub(crate) fn approve(path: &str) {
-    APPROVED
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner)
-        .insert(path.to_owned());
+pub(crate) fn approve(path: &str, settings: &Settings) {
+    settings.sources.add_model(path);
     if let Some(marker) = marker(path) {
         // Without the marker, only a later `replay` or `check` fails, and it explains why.
         if let Some(dir) = marker.parent() {
@@ -83,21 +62,23 @@ pub(crate) fn approve(path: &str) {
     }
 }
 
-/// Starts the model at `path` if the user has approved it.
-pub(crate) fn launch(path: &str) -> Result<ProgramModel, ModelLaunchError> {
-    if let Some(built) = BUILT.get().and_then(|models| models.get(path)) {
-        return match built {
-            Ok(program) => start_built_model(Path::new(path), program, MODEL_TIMEOUT),
-            Err(reason) => Err(start_error(Path::new(path), reason)),
-        };
-    }
+impl ModelLauncher for Settings {
+    /// Starts the model at `path` if the user has approved it.
+    fn launch(&self, path: &str) -> Result<ProgramModel, ModelLaunchError> {
+        if let Some(worker) = &self.worker
+            && let Some(built) = worker.models.get(path)
+        {
+            return match built {
+                Ok(program) => start_built_model(Path::new(path), program, MODEL_TIMEOUT),
+                Err(reason) => Err(start_error(Path::new(path), reason)),
+            };
+        }
 
-    let is_approved = APPROVED
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner)
-        .contains(path);
-    if !is_approved && !marker(path).is_some_and(|marker| lookup::exists(&marker)) {
-        return Err(ModelLaunchError::NotApproved(path.to_owned()));
+        // There is no marker if the state directory is not writable.
+        let is_approved = self.sources.models().contains(path);
+        if !is_approved && !marker(path).is_some_and(|marker| lookup::exists(&marker)) {
+            return Err(ModelLaunchError::NotApproved(path.to_owned()));
+        }
+        start_model(Path::new(path), MODEL_TIMEOUT, self)
     }
-    start_model(Path::new(path), MODEL_TIMEOUT)
 }

@@ -19,7 +19,7 @@ use results::quote::escape_and_truncate_end;
 use workloads::ModelLaunchError;
 
 use crate::prepare::{BuildOptions, prepare_program};
-use crate::program::{Program, program_argv};
+use crate::program::{Program, Settings, program_argv};
 
 /// The default time that a model may take for one response.
 pub(crate) const MODEL_TIMEOUT: Duration = Duration::from_secs(10);
@@ -38,8 +38,9 @@ const MAX_STDERR_LINES: usize = 4;
 pub(crate) fn start_model(
     path: &Path,
     timeout: Duration,
+    settings: &Settings,
 ) -> Result<ProgramModel, ModelLaunchError> {
-    let program = build_model(path).map_err(|error| start_error(path, &error))?;
+    let program = build_model(path, settings).map_err(|error| start_error(path, &error))?;
     start_built_model(path, &program, timeout)
 }
 
@@ -65,13 +66,18 @@ pub(super) fn start_error(path: &Path, reason: &dyn std::fmt::Display) -> ModelL
 /// Returns the program of the model at `path`, with absolute paths.
 pub(super) fn build_model(
     path: &Path,
+    settings: &Settings,
 ) -> Result<Program, Box<dyn std::error::Error + Send + Sync>> {
     let given = Program {
         bin: std::path::absolute(path).unwrap_or_else(|_| path.to_owned()),
         ..Program::default()
     };
     // The caller may already be inside a runtime, which cannot be entered twice on one thread.
-    let outcome = std::thread::scope(|scope| scope.spawn(|| prepare_in_new_runtime(given)).join());
+    let outcome = std::thread::scope(|scope| {
+        scope
+            .spawn(|| prepare_in_new_runtime(given, settings))
+            .join()
+    });
     match outcome {
         Ok(result) => result,
         Err(panic) => std::panic::resume_unwind(panic),
@@ -81,14 +87,20 @@ pub(super) fn build_model(
 /// Builds and validates `given`, and blocks the thread meanwhile.
 fn prepare_in_new_runtime(
     given: Program,
+    settings: &Settings,
 ) -> Result<Program, Box<dyn std::error::Error + Send + Sync>> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
     let program = runtime
-        .block_on(prepare_program(given, "model", &BuildOptions::default()))?
-        .to_absolute(&std::env::current_dir()?);
-    program.validate()?;
+        .block_on(prepare_program(
+            given,
+            "model",
+            &BuildOptions::default(),
+            settings,
+        ))?
+        .to_absolute(&std::env::current_dir()?, settings);
+    program.validate(settings)?;
     Ok(program)
 }
 

@@ -10,7 +10,7 @@ use crate::prepare::build::Dependencies;
 use crate::prepare::language::Language;
 use crate::prepare::project::{Project, SourceFile, python_top_level_imports};
 use crate::prepare::python::PythonNeeds;
-use crate::program::{Program, Shebang};
+use crate::program::{Program, Settings, Shebang};
 
 const PYTHON_SCRIPT: &str = include_str!("scripts/python.sh");
 const NPM_SCRIPT: &str = include_str!("scripts/npm.sh");
@@ -23,13 +23,18 @@ pub(super) const RUN_PYTHON_MODULE: &str = "import os, runpy, sys; base, name = 
 
 /// Returns the command that runs a script with `args`. The shebang line selects the interpreter
 /// only if it names a known one that is installed.
-pub(super) fn interpreter(language: Language, text: &str, args: &[String]) -> Program {
+pub(super) fn interpreter(
+    language: Language,
+    text: &str,
+    args: &[String],
+    settings: &Settings,
+) -> Program {
     let shebang = Shebang::parse(text)
         .filter(|shebang| Language::from_interpreter(shebang.name) == Some(language));
     let bin = shebang
         .as_ref()
-        .and_then(installed_interpreter)
-        .unwrap_or_else(|| default_interpreter(language));
+        .and_then(|shebang| installed_interpreter(shebang, settings))
+        .unwrap_or_else(|| default_interpreter(language, settings));
 
     let mut all_args = Vec::new();
     if let Some(shebang) = &shebang {
@@ -44,22 +49,22 @@ pub(super) fn interpreter(language: Language, text: &str, args: &[String]) -> Pr
 
 /// Returns the interpreter of a shebang line if it is installed. Only a path in `/usr/bin` is used
 /// as it is written.
-fn installed_interpreter<'a>(shebang: &Shebang<'a>) -> Option<&'a str> {
+fn installed_interpreter<'a>(shebang: &Shebang<'a>, settings: &Settings) -> Option<&'a str> {
     let is_system_path = Path::new(shebang.command) == Path::new("/usr/bin").join(shebang.name);
-    if is_system_path && is_installed(shebang.command) {
+    if is_system_path && is_installed(shebang.command, settings) {
         return Some(shebang.command);
     }
-    is_installed(shebang.name).then_some(shebang.name)
+    is_installed(shebang.name, settings).then_some(shebang.name)
 }
 
 /// Returns the interpreter for a file without a usable shebang line.
-fn default_interpreter(language: Language) -> &'static str {
+fn default_interpreter(language: Language, settings: &Settings) -> &'static str {
     match language {
         Language::Python => "python3",
         Language::JavaScript => "node",
         Language::Ruby => "ruby",
         Language::Jar => "java",
-        _ if is_installed("bash") => "bash",
+        _ if is_installed("bash", settings) => "bash",
         _ => "sh",
     }
 }

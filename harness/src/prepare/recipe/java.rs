@@ -5,8 +5,8 @@ use std::path::Path;
 use super::{BuildStep, with_modules};
 use crate::prepare::language::Language;
 use crate::prepare::project::{Project, SourceFile, java_main_class, java_package};
-use crate::program::Program;
 use crate::program::environment::env_var;
+use crate::program::{Program, Settings};
 
 const JAVA_SCRIPT: &str = include_str!("scripts/java.sh");
 
@@ -71,7 +71,7 @@ fn has_gradle_dependencies(text: &str) -> bool {
         .any(|line| line.starts_with("implementation") || line.starts_with("api"))
 }
 
-pub(super) fn java_command(entry: &SourceFile, out: &Path) -> Program {
+pub(super) fn java_command(entry: &SourceFile, out: &Path, settings: &Settings) -> Program {
     let class = match java_main_class(&entry.text) {
         Some(class) => class.to_owned(),
         None => entry
@@ -80,7 +80,7 @@ pub(super) fn java_command(entry: &SourceFile, out: &Path) -> Program {
     };
     let package = java_package(&entry.text).map_or(String::new(), |name| format!("{name}."));
     let mut class_path = format!("{0}:{0}/lib/*", out.display());
-    if let Some(shared) = env_var("CLASSPATH") {
+    if let Some(shared) = env_var("CLASSPATH", settings) {
         class_path += &format!(":{}", shared.display());
     }
     Program::with_derived_args("java", vec!["-cp".to_owned(), class_path, package + &class])

@@ -13,7 +13,7 @@ use super::error::{PrepareError, PrepareErrorKind};
 use super::language::Language;
 use super::project::{Project, SourceFile};
 use crate::program::sandbox_policy::submission_root;
-use crate::program::{Grant, HEAD_BYTES, Program, find_in_path, program_argv, read_head};
+use crate::program::{Grant, HEAD_BYTES, Program, Settings, find_in_path, program_argv, read_head};
 use interpreted::{RUN_PYTHON_MODULE, interpreter, npm_step, python_module, python_step};
 use java::{java_command, java_step};
 use native::{c_step, go_step, rust_step};
@@ -53,7 +53,7 @@ pub(super) struct BuildStep {
 
 impl Recipe {
     /// Returns the recipe for a script or a jar that the user named. `path` is absolute.
-    pub(super) fn for_file(path: &Path, language: Language) -> Self {
+    pub(super) fn for_file(path: &Path, language: Language, settings: &Settings) -> Self {
         let head = read_head(path, HEAD_BYTES).unwrap_or_default();
         let text = String::from_utf8_lossy(&head);
         Self {
@@ -61,31 +61,34 @@ impl Recipe {
             build: None,
             program: Program {
                 grants: vec![Grant::Named(path.to_owned())],
-                ..interpreter(language, &text, &[path.display().to_string()])
+                ..interpreter(language, &text, &[path.display().to_string()], settings)
             },
         }
     }
 
     /// Returns the recipe for the entry point `entry` of `project`.
-    pub(super) fn new(project: &Project, entry: &SourceFile) -> Self {
+    pub(super) fn new(project: &Project, entry: &SourceFile, settings: &Settings) -> Self {
         let path = project.root.join(&entry.path);
         let out = output_dir(&project.root, &entry.path);
         let mut program = match entry.language {
             Language::Executable => Program::new(path, &[]),
             Language::Python if let Some(args) = python_module(project, entry) => {
-                interpreter(entry.language, &entry.text, &args)
+                interpreter(entry.language, &entry.text, &args, settings)
             }
             Language::Python
             | Language::JavaScript
             | Language::Ruby
             | Language::Shell
-            | Language::Jar => {
-                interpreter(entry.language, &entry.text, &[path.display().to_string()])
-            }
+            | Language::Jar => interpreter(
+                entry.language,
+                &entry.text,
+                &[path.display().to_string()],
+                settings,
+            ),
             Language::Go | Language::Rust | Language::C | Language::Cpp => {
                 Program::new(out.join("node"), &[])
             }
-            Language::Java => java_command(entry, &out),
+            Language::Java => java_command(entry, &out, settings),
         };
         let folder = submission_root(&project.root).unwrap_or(&project.root);
         program.folder = Some(folder.to_owned());
@@ -96,7 +99,7 @@ impl Recipe {
             Language::JavaScript => npm_step(project, entry),
             Language::Go => Some(go_step(project, entry)),
             Language::Rust => Some(rust_step(project, entry)),
-            Language::C | Language::Cpp => Some(c_step(project, entry)),
+            Language::C | Language::Cpp => Some(c_step(project, entry, settings)),
             Language::Java => Some(java_step(project, entry)),
         };
 
@@ -129,21 +132,21 @@ impl Recipe {
     /// # Errors
     ///
     /// Fails with the name of the first tool that is not in `PATH`.
-    pub fn check_tools(&self) -> Result<(), PrepareError> {
+    pub fn check_tools(&self, settings: &Settings) -> Result<(), PrepareError> {
         if let Some(step) = &self.build {
             for tool in &step.tools {
-                self.check_tool(Path::new(tool))?;
+                self.check_tool(Path::new(tool), settings)?;
             }
         }
         if self.program.is_bare_name() {
-            self.check_tool(&self.program.bin)?;
+            self.check_tool(&self.program.bin, settings)?;
         }
         Ok(())
     }
 
     /// Checks that `tool` is in `PATH`.
-    fn check_tool(&self, tool: &Path) -> Result<(), PrepareError> {
-        if find_in_path(tool, Path::new("/")).is_some() {
+    fn check_tool(&self, tool: &Path, settings: &Settings) -> Result<(), PrepareError> {
+        if find_in_path(tool, Path::new("/"), settings).is_some() {
             return Ok(());
         }
 
@@ -159,9 +162,9 @@ impl Recipe {
     }
 
     /// Returns the program to start once the build, if any, has succeeded.
-    pub(crate) fn into_program(self) -> Result<Program, PrepareError> {
-        self.check_tools()?;
-        match self.program.validate() {
+    pub(crate) fn into_program(self, settings: &Settings) -> Result<Program, PrepareError> {
+        self.check_tools(settings)?;
+        match self.program.validate(settings) {
             Err(error @ StartError::MissingInterpreter { .. }) => Err(PrepareError::new(
                 PrepareErrorKind::MachineOrProgram,
                 error.to_string(),
@@ -177,8 +180,8 @@ pub(super) fn output_dir(root: &Path, source: &Path) -> PathBuf {
     root.join(OUTPUT_DIR).join(&hash.to_hex()[..8])
 }
 
-fn is_installed(name: &str) -> bool {
-    find_in_path(name.as_ref(), Path::new("/")).is_some()
+fn is_installed(name: &str, settings: &Settings) -> bool {
+    find_in_path(name.as_ref(), Path::new("/"), settings).is_some()
 }
 
 impl BuildStep {

@@ -9,6 +9,7 @@ use super::{BuildStep, is_installed, with_modules};
 use crate::prepare::build::Dependencies;
 use crate::prepare::language::Language;
 use crate::prepare::project::{Project, SourceFile};
+use crate::program::Settings;
 
 /// Maximum number of directories that a C compiler searches for headers.
 const MAX_HEADER_DIRS: usize = 50;
@@ -81,7 +82,7 @@ fn cargo_binary_name<'a>(manifest: &'a Value, path: &'a Path) -> Option<&'a str>
     }
 }
 
-pub(super) fn c_step(project: &Project, entry: &SourceFile) -> BuildStep {
+pub(super) fn c_step(project: &Project, entry: &SourceFile, settings: &Settings) -> BuildStep {
     let files = with_modules(project, entry, |file| {
         file.language == entry.language || file.language == Language::C
     });
@@ -110,12 +111,12 @@ pub(super) fn c_step(project: &Project, entry: &SourceFile) -> BuildStep {
 
     // Without the tool, the compiler alone is enough for most projects.
     if let Some(dir) = cmake_dir
-        && is_installed("cmake")
+        && is_installed("cmake", settings)
     {
         step.tools.insert(0, "cmake");
         step.env.push(("CMAKE_DIR", absolute(dir)));
     } else if let Some(dir) = make_dir
-        && is_installed("make")
+        && is_installed("make", settings)
     {
         step.tools.insert(0, "make");
         step.env.push(("MAKE_DIR", absolute(dir)));

@@ -79,7 +79,7 @@ pub(super) async fn build(
     }
 
     let key = cache_key(programs, root, &steps, &files, project_hash);
-    let entry = CacheEntry::lock(&key)?;
+    let entry = CacheEntry::lock(&key, programs.settings)?;
     let dir = entry.dir.join(PROGRAMS_DIR);
     let logs_dir = entry.dir.join(LOGS_DIR);
     let mut level_reasons = String::new();
@@ -144,7 +144,13 @@ async fn run_steps(
     let root = entry.join(PROGRAMS_DIR);
     let logs_dir = entry.join(LOGS_DIR);
     let cpu_limit = stop.limits.cpu_limit(NOMINAL_DURATION_S);
-    let builder = Builder::new(&root, entry, programs.project().is_some_and(builds_offline));
+    let builder = Builder::new(
+        &root,
+        entry,
+        programs
+            .project()
+            .is_some_and(|dir| builds_offline(dir, programs.settings)),
+    );
 
     for step in steps {
         let dir = match &step.program.dir {
@@ -156,6 +162,7 @@ async fn run_steps(
             StepKind::Build | StepKind::Prepare => Dependencies::Declared,
         };
         let command = BuildCommand {
+            settings: programs.settings,
             program: Program {
                 dir: Some(dir),
                 folder: Some(root.clone()),

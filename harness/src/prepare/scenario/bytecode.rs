@@ -16,8 +16,7 @@ use crate::os::dir_entries;
 use crate::prepare::build::{BuildCommand, Builder, CacheEntry, CommandFailure};
 use crate::program::files::is_own_code;
 use crate::program::fingerprint::{FileVersion, Fingerprint};
-use crate::program::sandbox_policy::Trust;
-use crate::program::{Grant, Program};
+use crate::program::{Grant, Program, Settings};
 
 /// The variable that lists the directories for the tracer's hook.
 const ENV_VAR: &str = "SPLITBRAIN_BYTECODE";
@@ -34,13 +33,13 @@ pub(super) struct Bytecode {
 impl Bytecode {
     /// Compiles whatever is not in the cache. The packages have an entry of their own, which an
     /// edit of the project leaves valid.
-    pub(super) async fn prepare(project: &Path) -> io::Result<Self> {
+    pub(super) async fn prepare(project: &Path, settings: &Settings) -> io::Result<Self> {
         let mut bytecode = Self::default();
         let environment = dir_entries(project)
             .map(|entry| entry.path())
             .filter(|dir| lookup::is_file(dir.join("pyvenv.cfg")))
             .min();
-        let Some(environment) = environment.filter(|_| !Trust::current().is_graded()) else {
+        let Some(environment) = environment.filter(|_| !settings.trust.is_graded()) else {
             return Ok(bytecode);
         };
 
@@ -49,7 +48,7 @@ impl Bytecode {
         for sources in [packages, find_sources(project, is_own_code)] {
             bytecode
                 .dirs
-                .extend(compile(&python, project, &sources).await?);
+                .extend(compile(&python, project, &sources, settings).await?);
         }
         Ok(bytecode)
     }
@@ -83,6 +82,7 @@ async fn compile(
     python: &Path,
     project: &Path,
     sources: &[DirEntry],
+    settings: &Settings,
 ) -> io::Result<Option<PathBuf>> {
     let args = ["-S", "-W", "ignore", "-c", include_str!("bytecode.py")];
     let mut program = Program::with_derived_args(python, args.map(String::from).into());
@@ -91,7 +91,7 @@ async fn compile(
         .push(("PYTHONHASHSEED".to_owned(), "0".to_owned()));
     program.grants.push(Grant::Read(project.to_owned()));
 
-    let mut fingerprint = Fingerprint::local();
+    let mut fingerprint = Fingerprint::local(settings);
     let version_of = |path: &Path| {
         path.metadata()
             .ok()
@@ -102,7 +102,7 @@ async fn compile(
         fingerprint.add_value(&(source.path(), version_of(source.path())));
     }
 
-    let entry = CacheEntry::lock(&fingerprint.finish())?;
+    let entry = CacheEntry::lock(&fingerprint.finish(), settings)?;
     let dir = entry.dir.join("bytecode");
     if entry.load_or_clear::<bool>()?.is_none() {
         let paths = Vec::from_iter(
@@ -114,6 +114,7 @@ async fn compile(
         fs::write(dir.join("sources"), paths.join(&0))?;
 
         let command = BuildCommand {
+            settings,
             program: Program {
                 dir: Some(dir.clone()),
                 folder: Some(dir.clone()),

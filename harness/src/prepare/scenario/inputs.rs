@@ -10,12 +10,16 @@ use super::programs::Programs;
 use super::steps::{Step, StepKind};
 use super::{Root, named_programs};
 use crate::program::fingerprint::{Fingerprint, Selection};
-use crate::program::program_argv;
 use crate::program::sandbox_policy::{builds_offline, format_flags};
+use crate::program::{Settings, program_argv};
 
 /// Adds the programs and files outside the project that a scenario names to `fingerprint`.
-pub(crate) fn add_scenario(fingerprint: &mut Fingerprint, scenario: &Scenario) {
-    for program in named_programs(scenario) {
+pub(crate) fn add_scenario(
+    fingerprint: &mut Fingerprint,
+    scenario: &Scenario,
+    settings: &Settings,
+) {
+    for program in named_programs(scenario, settings) {
         fingerprint.add_program(&program);
     }
 
@@ -41,8 +45,12 @@ pub(super) fn cache_key(
     files: &BTreeMap<String, String>,
     project_hash: &OnceCell<String>,
 ) -> String {
-    let mut fingerprint = Fingerprint::local();
-    fingerprint.add_value(&(files, format_flags(), root == Root::Project));
+    let mut fingerprint = Fingerprint::local(programs.settings);
+    fingerprint.add_value(&(
+        files,
+        format_flags(programs.settings),
+        root == Root::Project,
+    ));
     fingerprint.add_environment();
 
     let mut texts = Vec::new();
@@ -59,10 +67,12 @@ pub(super) fn cache_key(
             .chain(files.values())
             .any(|text| text.contains(&*path));
         if root == Root::Project || is_named {
-            fingerprint.add_value(project_hash.get_or_init(|| hash_project(project, root)));
+            fingerprint.add_value(
+                project_hash.get_or_init(|| hash_project(project, root, programs.settings)),
+            );
             fingerprint.exclude(project);
         }
-        fingerprint.add_value(&builds_offline(project));
+        fingerprint.add_value(&builds_offline(project, programs.settings));
     }
 
     for step in steps {
@@ -76,13 +86,13 @@ pub(super) fn cache_key(
 
     // A tool such as `initdb` runs the server. Scenarios with different servers share Go's builds.
     if steps.iter().any(|step| step.kind == StepKind::Prepare) {
-        add_scenario(&mut fingerprint, programs.scenario);
+        add_scenario(&mut fingerprint, programs.scenario, programs.settings);
     }
     fingerprint.finish()
 }
 
-fn hash_project(project: &Path, root: Root) -> String {
-    let mut fingerprint = Fingerprint::local();
+fn hash_project(project: &Path, root: Root, settings: &Settings) -> String {
+    let mut fingerprint = Fingerprint::local(settings);
     match root {
         Root::Project => fingerprint.add_tree(project, Selection::Readable),
         Root::Own(_) => fingerprint.add_project(project),

@@ -37,7 +37,7 @@ use workloads::event::{Problem, Symptom};
 use workloads::scenario::Layout;
 
 use crate::prepare::copy_tree;
-use crate::program::{Grant, Program};
+use crate::program::{Grant, Program, Settings};
 use crate::supervisor::ClockMode;
 use crate::supervisor::cancellation::Cancellation;
 use build::{BuildError, BuiltTree, FailedStep};
@@ -145,10 +145,11 @@ impl<'a> Preparation<'a> {
         clock: ClockMode,
         detects_races: bool,
         stop: &mut Cancellation,
+        settings: &'a Settings,
     ) -> Result<Self, InstallError> {
-        check_packages(scenario)?;
-        let given = program.to_absolute(&std::env::current_dir()?);
-        let mut programs = Programs::new(scenario, layout, given);
+        check_packages(scenario, settings)?;
+        let given = program.to_absolute(&std::env::current_dir()?, settings);
+        let mut programs = Programs::new(scenario, layout, given, settings);
         programs.detects_races = detects_races;
         let mut roots: BTreeMap<_, _> = layout
             .hosts()
@@ -175,7 +176,7 @@ impl<'a> Preparation<'a> {
         {
             tokio::select! {
                 biased;
-                result = Bytecode::prepare(project) => bytecode = result?,
+                result = Bytecode::prepare(project, settings) => bytecode = result?,
                 reason = stop.cancelled() => {
                     let error = BuildError::Stopped(reason);
                     failed_step = Some(FailedStep { process: 0, error });

@@ -7,7 +7,7 @@ use sandbox::lookup;
 use workloads::Scenario;
 
 use crate::os::dir_entries;
-use crate::program::{Grant, Program, find_in_path};
+use crate::program::{Grant, Program, Settings, find_in_path};
 
 /// The error for packages that a scenario needs, but that are not installed.
 #[derive(Debug, thiserror::Error)]
@@ -51,13 +51,13 @@ fn install_hint(packages: &[String]) -> String {
 /// # Errors
 ///
 /// Returns the packages whose command or file does not exist.
-pub fn check_packages(scenario: &Scenario) -> Result<(), MissingPackages> {
+pub fn check_packages(scenario: &Scenario, settings: &Settings) -> Result<(), MissingPackages> {
     let mut packages = Vec::new();
     let mut files = Vec::new();
     for (package, file) in &scenario.packages {
         let path = Path::new(file);
         let is_existing_file = path.is_absolute() && lookup::exists(path);
-        if !is_existing_file && find_command(path, scenario).is_none() {
+        if !is_existing_file && find_command(path, scenario, settings).is_none() {
             packages.push(package.clone());
             files.push(file.clone());
         }
@@ -71,13 +71,13 @@ pub fn check_packages(scenario: &Scenario) -> Result<(), MissingPackages> {
 }
 
 /// Returns the name and the installed version of each package of a scenario that has a known one.
-pub(crate) fn package_versions(scenario: &Scenario) -> Vec<String> {
+pub(crate) fn package_versions(scenario: &Scenario, settings: &Settings) -> Vec<String> {
     let dpkg_status =
         LazyCell::new(|| std::fs::read_to_string("/var/lib/dpkg/status").unwrap_or_default());
     let mut versions = Vec::new();
     for (package, file) in &scenario.packages {
         let name = package.rsplit("::").next().unwrap_or(package);
-        let path = find_command(file.as_ref(), scenario).unwrap_or_else(|| file.into());
+        let path = find_command(file.as_ref(), scenario, settings).unwrap_or_else(|| file.into());
         let path = path.canonicalize().unwrap_or(path);
 
         let is_from_system = path.starts_with("/usr") && !path.starts_with("/usr/local");
@@ -119,7 +119,7 @@ fn conda_version(file: &Path, name: &str) -> Option<String> {
 }
 
 /// Returns the commands and packages of a scenario as programs, for the paths that they name.
-pub(crate) fn named_programs(scenario: &Scenario) -> Vec<Program> {
+pub(crate) fn named_programs(scenario: &Scenario, settings: &Settings) -> Vec<Program> {
     let builds = scenario
         .processes
         .iter()
@@ -130,7 +130,7 @@ pub(crate) fn named_programs(scenario: &Scenario) -> Vec<Program> {
         let Some(name) = command.first() else {
             continue;
         };
-        let bin = find_command(name.as_ref(), scenario).unwrap_or_default();
+        let bin = find_command(name.as_ref(), scenario, settings).unwrap_or_default();
         let mut program = Program::new(bin, &[]);
 
         for grant in command.iter().flat_map(|word| Grant::from_user_word(word)) {
@@ -149,11 +149,15 @@ pub(crate) fn named_programs(scenario: &Scenario) -> Vec<Program> {
 }
 
 /// Looks up a command without a directory in `PATH`, and then in the scenario's `path`.
-pub(super) fn find_command(name: &Path, scenario: &Scenario) -> Option<PathBuf> {
+pub(super) fn find_command(
+    name: &Path,
+    scenario: &Scenario,
+    settings: &Settings,
+) -> Option<PathBuf> {
     if name.to_string_lossy().contains('/') {
         return None;
     }
-    if let Some(file) = find_in_path(name, Path::new("/")) {
+    if let Some(file) = find_in_path(name, Path::new("/"), settings) {
         return Some(file);
     }
 

@@ -13,8 +13,7 @@ use workloads::scenario::{FILES_VARIABLE, Layout, Process, Role, Variables};
 use super::packages::{find_command, search_dirs};
 use super::shipped::ShippedFiles;
 use super::{InstallError, Machine, Root, go};
-use crate::program::sandbox_policy::Trust;
-use crate::program::{Grant, Program};
+use crate::program::{Grant, Program, Settings};
 
 /// One of the two commands of a process.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -25,6 +24,7 @@ pub(super) enum Version {
 
 /// The programs of one run of a scenario.
 pub(super) struct Programs<'a> {
+    pub(super) settings: &'a Settings,
     pub(super) scenario: &'a Scenario,
     pub(super) layout: &'a Layout,
     /// The program of `--bin` and the project directory, with absolute paths.
@@ -34,8 +34,14 @@ pub(super) struct Programs<'a> {
 }
 
 impl<'a> Programs<'a> {
-    pub(super) fn new(scenario: &'a Scenario, layout: &'a Layout, given: Program) -> Self {
+    pub(super) fn new(
+        scenario: &'a Scenario,
+        layout: &'a Layout,
+        given: Program,
+        settings: &'a Settings,
+    ) -> Self {
         Self {
+            settings,
             scenario,
             layout,
             given,
@@ -138,13 +144,13 @@ impl<'a> Programs<'a> {
         let (name, args) = command.split_first().expect("a command is not empty");
         let name = variables.expand(name);
         // A file of the project cannot replace an installed program, such as `python3`.
-        let bin = match find_command(name.as_ref(), self.scenario) {
+        let bin = match find_command(name.as_ref(), self.scenario, self.settings) {
             Some(installed_program) => installed_program,
-            None => resolver.resolve(name).into(),
+            None => resolver.resolve(name, self.settings).into(),
         };
         let args = args
             .iter()
-            .map(|word| resolver.resolve(variables.expand(word)))
+            .map(|word| resolver.resolve(variables.expand(word), self.settings))
             .collect();
         let mut program = Program::with_derived_args(bin, args);
         program.search_dirs = search_dirs(self.scenario).collect();
@@ -166,7 +172,7 @@ impl<'a> Programs<'a> {
         }
 
         if let Some(shipped) = shipped {
-            shipped.apply_to(&mut program);
+            shipped.apply_to(&mut program, self.settings);
         }
         program
     }
@@ -280,17 +286,17 @@ struct FileResolver<'a> {
 
 impl FileResolver<'_> {
     /// Returns the path of the file that `word` names, or else `word` itself.
-    fn resolve(&self, word: String) -> String {
+    fn resolve(&self, word: String, settings: &Settings) -> String {
         let shipped_file = self.shipped.and_then(|files| files.resolve(&word));
-        match shipped_file.or_else(|| self.find_in_project(&word)) {
+        match shipped_file.or_else(|| self.find_in_project(&word, settings)) {
             Some(file) => file.to_string_lossy().into_owned(),
             None => word,
         }
     }
 
-    fn find_in_project(&self, word: &str) -> Option<PathBuf> {
+    fn find_in_project(&self, word: &str, settings: &Settings) -> Option<PathBuf> {
         let file = self.project?.join(word);
-        if Trust::current().is_graded() && !is_plain_path(word) {
+        if settings.trust.is_graded() && !is_plain_path(word) {
             return None;
         }
 

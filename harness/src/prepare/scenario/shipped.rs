@@ -10,7 +10,7 @@ use results::untrusted::UntrustedDir;
 use workloads::scenario::FileUser;
 
 use crate::program::environment::env_var;
-use crate::program::{Grant, Program, program_argv};
+use crate::program::{Grant, Program, Settings, program_argv};
 
 /// The copies for one process.
 pub(super) struct ShippedFiles<'a> {
@@ -58,7 +58,7 @@ impl<'a> ShippedFiles<'a> {
     }
 
     /// Lets `program` read the copies. If it runs them, also keeps it from loading the project's.
-    pub(super) fn apply_to(&self, program: &mut Program) {
+    pub(super) fn apply_to(&self, program: &mut Program, settings: &Settings) {
         program.grants.push(Grant::Read(self.dir.clone()));
         if self.has_code() || self.user.is_judge {
             program.private_dir = Some(self.home.clone());
@@ -73,8 +73,14 @@ impl<'a> ShippedFiles<'a> {
             ("HOME", home.clone()),
             ("TMPDIR", home),
             ("PYTHONSAFEPATH", "1".to_owned()),
-            ("PYTHONPATH", self.search_path("PYTHONPATH", program)),
-            ("CLASSPATH", self.search_path("CLASSPATH", program)),
+            (
+                "PYTHONPATH",
+                self.search_path("PYTHONPATH", program, settings),
+            ),
+            (
+                "CLASSPATH",
+                self.search_path("CLASSPATH", program, settings),
+            ),
         ];
 
         // The scenario's own variables come later, and take precedence.
@@ -84,7 +90,7 @@ impl<'a> ShippedFiles<'a> {
     }
 
     /// Returns the directories of the copies, followed by those of the inherited `variable`.
-    fn search_path(&self, variable: &str, program: &Program) -> String {
+    fn search_path(&self, variable: &str, program: &Program, settings: &Settings) -> String {
         let mut dirs = Vec::new();
         for word in program_argv(program) {
             if let Some(dir) = Path::new(&word).parent()
@@ -105,7 +111,7 @@ impl<'a> ShippedFiles<'a> {
             }
         }
 
-        let inherited_path = env_var(variable).unwrap_or_default();
+        let inherited_path = env_var(variable, settings).unwrap_or_default();
         for dir in std::env::split_paths(&inherited_path) {
             // A relative entry would refer to the project.
             if dir.is_absolute() {

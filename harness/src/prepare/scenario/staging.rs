@@ -170,12 +170,13 @@ pub(super) fn write_files(
 mod tests {
     use super::*;
     use crate::program::Program;
+    use crate::program::Settings;
 
     fn stage_project(given: Program, to: &Path, text: &str) -> io::Result<()> {
         let scenario = workloads::load_scenario("s.toml", text).expect("valid scenario");
         let layout = scenario.layout(&scenario.options).expect("a layout");
         stage(
-            &Programs::new(&scenario, &layout, given),
+            &Programs::new(&scenario, &layout, given, &Settings::unsandboxed()),
             Root::Project,
             None,
             to,

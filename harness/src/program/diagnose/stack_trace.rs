@@ -7,17 +7,18 @@ use checker::formatting::truncate;
 use workloads::event::{ExitStatus, ExitSummary};
 
 use super::location::{Location, is_library_path};
+use crate::program::Settings;
 use crate::program::sandbox_policy::find_restriction;
 
 /// Summarizes an exit from its status and the last lines of stderr.
 #[must_use]
-pub fn summarize_exit(status: ExitStatus, stderr: &[String]) -> ExitSummary {
+pub fn summarize_exit(status: ExitStatus, stderr: &[String], settings: &Settings) -> ExitSummary {
     let mut summary = ExitSummary::new(status);
     if !status.is_failure() {
         return summary;
     }
     if let Some(CrashInfo { error, location }) = CrashInfo::from_stderr(stderr) {
-        summary.restriction = find_restriction(&error);
+        summary.restriction = find_restriction(&error, settings);
         summary.error = Some(error);
         summary.location = location;
     } else {

@@ -13,7 +13,8 @@ use blake3::Hash;
 use results::run_dir::{open_regular_file, write_atomically};
 use sandbox::lookup;
 
-use crate::program::sandbox_policy::{Trust, WorkerSettings, evict_unused, user_cache};
+use crate::program::Settings;
+use crate::program::sandbox_policy::{evict_unused, user_cache};
 
 /// The amount below which reading the files is as fast as looking up their hashes.
 const MIN_INDEXED_BYTES: u64 = 64 << 10;
@@ -50,19 +51,17 @@ pub(crate) struct ReadBudget {
     remaining_bytes: u64,
 }
 
-impl Default for ReadBudget {
-    fn default() -> Self {
+impl ReadBudget {
+    pub(crate) fn new(settings: &Settings) -> Self {
         let mut budget = Self {
             remaining_bytes: MAX_READ_BYTES,
         };
-        if Trust::current().is_graded() {
+        if settings.trust.is_graded() {
             budget.distrust();
         }
         budget
     }
-}
 
-impl ReadBudget {
     /// Lowers the budget to that for a submission.
     pub(super) fn distrust(&mut self) {
         self.remaining_bytes = self.remaining_bytes.min(MAX_UNTRUSTED_BYTES);
@@ -79,37 +78,45 @@ impl ReadBudget {
 }
 
 /// Returns the hash of a regular file. Fails for anything else, including a symbolic link.
-pub(crate) fn hash_file(path: &Path, budget: &mut ReadBudget) -> io::Result<Hash> {
+pub(crate) fn hash_file(
+    path: &Path,
+    budget: &mut ReadBudget,
+    settings: &Settings,
+) -> io::Result<Hash> {
     let metadata = path.symlink_metadata()?;
     budget.spend(metadata.len())?;
     if metadata.len() < MIN_INDEXED_BYTES {
         return read_hash(path, &metadata);
     }
-    if let Some(hash) = BINARY_HASH.get()
+    if let Some(hash) = known_binary_hash(settings)
         && is_own_binary(path)
     {
-        return Ok(*hash);
+        return Ok(hash);
     }
 
-    let mut index = HashIndex::load(path);
+    let mut index = HashIndex::load(path, settings);
     let hash = index.hash(path, &metadata)?;
-    index.save();
+    index.save(settings);
     Ok(hash)
 }
 
 /// Returns the hash of the Splitbrain binary.
-pub(crate) fn binary_hash() -> io::Result<Hash> {
-    if let Some(hash) = BINARY_HASH.get() {
-        return Ok(*hash);
+pub(crate) fn binary_hash(settings: &Settings) -> io::Result<Hash> {
+    if let Some(hash) = known_binary_hash(settings) {
+        return Ok(hash);
     }
     let path = std::env::current_exe()?.canonicalize()?;
-    let hash = hash_file(&path, &mut ReadBudget::default())?;
+    let hash = hash_file(&path, &mut ReadBudget::new(settings), settings)?;
     Ok(*BINARY_HASH.get_or_init(|| hash))
 }
 
-/// Adopts the hash that the parent of this worker knows.
-pub(crate) fn inherit_binary_hash(hash: Hash) {
-    BINARY_HASH.get_or_init(|| hash);
+/// Returns the hash of this binary, if this process or its parent has computed it.
+fn known_binary_hash(settings: &Settings) -> Option<Hash> {
+    let inherited = settings
+        .worker
+        .as_ref()
+        .and_then(|worker| worker.binary_hash);
+    inherited.map(Hash::from).or(BINARY_HASH.get().copied())
 }
 
 pub(super) fn is_own_binary(path: &Path) -> bool {
@@ -132,9 +139,9 @@ pub(super) struct HashIndex {
 }
 
 impl HashIndex {
-    pub(super) fn load(root: &Path) -> Self {
+    pub(super) fn load(root: &Path, settings: &Settings) -> Self {
         let name = blake3::hash(root.as_os_str().as_encoded_bytes());
-        let file = index_dir().map(|dir| dir.join(format!("{name}.index")));
+        let file = index_dir(settings).map(|dir| dir.join(format!("{name}.index")));
         let bytes = file
             .as_ref()
             .and_then(|file| fs::read(file).ok())
@@ -171,12 +178,12 @@ impl HashIndex {
     }
 
     /// Writes the index, if that saves time later.
-    pub(super) fn save(self) {
+    pub(super) fn save(self, settings: &Settings) {
         static EVICTION: Once = Once::new();
         if let Some(file) = self.file
             && self.unsaved_bytes >= MIN_INDEXED_BYTES
         {
-            if WorkerSettings::current().is_none() {
+            if settings.worker.is_none() {
                 EVICTION.call_once(|| evict_unused(&file.with_file_name("")));
             }
             let _ = write_atomically(&file, &self.records);
@@ -184,9 +191,9 @@ impl HashIndex {
     }
 }
 
-fn index_dir() -> Option<&'static PathBuf> {
+fn index_dir(settings: &Settings) -> Option<&PathBuf> {
     static SHARED_DIR: OnceLock<Option<PathBuf>> = OnceLock::new();
-    match WorkerSettings::current() {
+    match &settings.worker {
         Some(worker) => Some(&worker.cache_dir),
         None => SHARED_DIR
             .get_or_init(|| user_cache("hashes").ok())

@@ -24,7 +24,8 @@ use std::path::{Path, PathBuf};
 
 use sandbox::lookup;
 
-pub(crate) use contents::{FileVersion, ReadBudget, binary_hash, hash_file, inherit_binary_hash};
+use crate::program::Settings;
+pub(crate) use contents::{FileVersion, ReadBudget, binary_hash, hash_file};
 pub(crate) use outputs::record_output;
 pub(crate) use programs::shell_words;
 pub(crate) use tree::Selection;
@@ -48,6 +49,7 @@ impl UnreadableInput {
 /// A hash of values and files, and of the Splitbrain binary. It includes neither the locations of
 /// the files nor their times.
 pub(crate) struct Fingerprint {
+    pub(crate) settings: Settings,
     hasher: blake3::Hasher,
     is_portable: bool,
     /// The canonical paths of the directories that were added, and of all that was excluded.
@@ -60,17 +62,18 @@ pub(crate) struct Fingerprint {
 
 impl Fingerprint {
     /// Starts a fingerprint for a result that stays on this machine.
-    pub(crate) fn local() -> Self {
+    pub(crate) fn local(settings: &Settings) -> Self {
         let mut fingerprint = Self {
+            settings: settings.clone(),
             hasher: blake3::Hasher::new(),
             is_portable: false,
             covered_paths: BTreeSet::new(),
             tools: BTreeSet::new(),
-            budget: ReadBudget::default(),
+            budget: ReadBudget::new(settings),
             unreadable_input: None,
         };
 
-        match binary_hash() {
+        match binary_hash(settings) {
             Ok(hash) => fingerprint.add_bytes(hash.as_bytes()),
             Err(error) => fingerprint.add_unreadable("splitbrain".as_ref(), error),
         }
@@ -79,10 +82,10 @@ impl Fingerprint {
 
     /// Starts a fingerprint that is the same in every clone of a repository. It leaves out empty
     /// directories, and the permissions that depend on the umask.
-    pub(crate) fn portable() -> Self {
+    pub(crate) fn portable(settings: &Settings) -> Self {
         Self {
             is_portable: true,
-            ..Self::local()
+            ..Self::local(settings)
         }
     }
 
@@ -135,7 +138,7 @@ impl Fingerprint {
 
         let hash = path
             .canonicalize()
-            .and_then(|file| hash_file(&file, &mut self.budget));
+            .and_then(|file| hash_file(&file, &mut self.budget, &self.settings));
         match hash {
             Ok(hash) => self.add_entry(b"", &metadata, hash.as_bytes()),
             Err(error) => self.add_unreadable(path, error),

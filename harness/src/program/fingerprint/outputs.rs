@@ -11,7 +11,8 @@ use std::time::UNIX_EPOCH;
 use sandbox::lookup;
 
 use crate::os::dir_entries;
-use crate::program::sandbox_policy::{WorkerSettings, evict_unused, user_cache};
+use crate::program::Settings;
+use crate::program::sandbox_policy::{evict_unused, user_cache};
 
 /// The cache with an empty file for each output, named after its [`FileId`].
 const OUTPUTS_CACHE: &str = "outputs";
@@ -73,12 +74,12 @@ pub(crate) fn record_output(path: &Path) {
 }
 
 /// Returns the files that have been passed to [`record_output`].
-pub(super) fn recorded_outputs() -> BTreeSet<FileId> {
+pub(super) fn recorded_outputs(settings: &Settings) -> BTreeSet<FileId> {
     let mut outputs = OWN_OUTPUTS
         .lock()
         .unwrap_or_else(PoisonError::into_inner)
         .clone();
-    if WorkerSettings::current().is_none()
+    if settings.worker.is_none()
         && let Ok(dir) = user_cache(OUTPUTS_CACHE)
     {
         outputs.extend(dir_entries(&dir).filter_map(|entry| FileId::parse(&entry.file_name())));

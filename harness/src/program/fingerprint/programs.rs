@@ -14,7 +14,7 @@ use super::{Fingerprint, Selection};
 use crate::program::sandbox_policy::{
     extra_input_paths, input_variables, is_in_search_path, is_shared, is_system_path,
 };
-use crate::program::{Grant, Program, find_in_path, read_head, shebang_interpreters};
+use crate::program::{Grant, Program, Settings, find_in_path, read_head, shebang_interpreters};
 
 /// The extensions of files, with the programs that may build or run them.
 const TOOLCHAINS: [(&[&str], &[&str]); 8] = [
@@ -51,8 +51,8 @@ pub(crate) fn shell_words(text: &str) -> Vec<&str> {
 impl Fingerprint {
     /// Adds the variables that all programs inherit, and the further paths that they may read.
     pub(crate) fn add_environment(&mut self) {
-        self.add_value(&input_variables());
-        for path in extra_input_paths() {
+        self.add_value(&input_variables(&self.settings));
+        for path in extra_input_paths(&self.settings) {
             self.add_path(&path);
         }
     }
@@ -124,7 +124,7 @@ impl Fingerprint {
         }
         self.tools.insert(name.to_owned());
 
-        if let Some(file) = find_in_path(name.as_ref(), "/".as_ref()) {
+        if let Some(file) = find_in_path(name.as_ref(), "/".as_ref(), &self.settings) {
             self.add_value(&name);
             self.add_executable(&file);
         }
@@ -132,7 +132,7 @@ impl Fingerprint {
 
     /// Adds a file with its interpreters, and with the packages of their virtual environments.
     fn add_executable(&mut self, file: &Path) {
-        let mut executables = shebang_interpreters(file);
+        let mut executables = shebang_interpreters(file, &self.settings);
         executables.push(file.to_owned());
 
         for executable in executables {
@@ -188,7 +188,7 @@ impl Fingerprint {
     fn add_folders(&mut self, file: &Path) -> io::Result<()> {
         for file in [file, &file.canonicalize()?] {
             let folder = file.parent().unwrap_or(file);
-            if is_standalone(file, folder) {
+            if is_standalone(file, folder, &self.settings) {
                 continue;
             }
 
@@ -205,7 +205,7 @@ impl Fingerprint {
     /// Adds the files with the extension of `file`. The sandbox hides the rest of a shared
     /// `folder`.
     fn add_modules(&mut self, file: &Path, folder: &Path) -> io::Result<()> {
-        let outputs = recorded_outputs();
+        let outputs = recorded_outputs(&self.settings);
         let mut modules = Vec::new();
         for entry in folder.read_dir()? {
             let path = entry?.path();
@@ -242,11 +242,11 @@ fn is_kernel_path(path: &Path) -> bool {
 }
 
 /// Returns whether `folder` holds unrelated programs or Cargo's intermediate files besides `file`.
-fn is_standalone(file: &Path, folder: &Path) -> bool {
+fn is_standalone(file: &Path, folder: &Path, settings: &Settings) -> bool {
     let is_native = || read_head(file, 4).is_some_and(|head| head == b"\x7fELF");
     let is_bin_dir = folder.ends_with("bin") || folder.ends_with("shims");
     (is_system_path(file) && !file.starts_with("/dev/shm"))
         || is_own_binary(file)
-        || (is_bin_dir && (is_in_search_path(file) || is_native()))
+        || (is_bin_dir && (is_in_search_path(file, settings) || is_native()))
         || lookup::exists(folder.join(".cargo-lock"))
 }

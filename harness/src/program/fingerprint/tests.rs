@@ -4,6 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use super::*;
+use crate::program::Settings;
 
 fn shell(dir: &Path, script: &str) {
     let status = Command::new("sh")
@@ -14,7 +15,7 @@ fn shell(dir: &Path, script: &str) {
 }
 
 fn hash(dir: &Path, selection: Selection) -> String {
-    let mut fingerprint = Fingerprint::portable();
+    let mut fingerprint = Fingerprint::portable(&Settings::unsandboxed());
     fingerprint.add_tree(dir, selection);
     fingerprint.finish()
 }

@@ -11,7 +11,7 @@ use super::Fingerprint;
 use super::contents::HashIndex;
 use super::outputs::{FileId, is_temporary, recorded_outputs};
 use crate::program::files::{FileClass, classify, classify_by_path, classify_listed};
-use crate::program::sandbox_policy::{Trust, cache_dir, state_dir};
+use crate::program::sandbox_policy::{cache_dir, state_dir};
 
 /// The part of a directory that is an input.
 #[derive(Clone, Copy)]
@@ -56,17 +56,17 @@ impl Fingerprint {
         }
 
         let mut walk = TreeWalk {
+            index: HashIndex::load(&root, &self.settings),
             fingerprint: self,
             root: &root,
             selection,
-            index: HashIndex::load(&root),
             outputs: BTreeSet::new(),
             pending_dirs: Vec::new(),
             links: Vec::new(),
         };
         let metadata = root.symlink_metadata()?;
         if metadata.is_dir() {
-            walk.outputs = recorded_outputs();
+            walk.outputs = recorded_outputs(&walk.fingerprint.settings);
         }
         walk.visit(root.clone(), metadata);
         walk.finish();
@@ -93,10 +93,12 @@ impl TreeWalk<'_> {
                 self.fingerprint.add_unreadable(&dir, error);
             }
         }
-        self.index.save();
+        self.index.save(&self.fingerprint.settings);
 
         // The links of a submission grant no access.
-        if matches!(self.selection, Selection::Readable) && !Trust::current().is_graded() {
+        if matches!(self.selection, Selection::Readable)
+            && !self.fingerprint.settings.trust.is_graded()
+        {
             for link in &self.links {
                 let is_inside = link
                     .canonicalize()

@@ -8,21 +8,21 @@ use vtime::PathAliases;
 
 use super::env_vars::runtime_dirs;
 use super::files::{installation_root, is_shared, real_path, submission_root};
-use crate::program::environment::restored_environment;
 use crate::program::files::classify;
-use crate::program::{Grant, Program};
+use crate::program::{Grant, Program, Settings};
 
 /// Returns the names for the directory that contains the nodes' own, and for the directories of
 /// `programs`, whose paths are absolute.
 pub(crate) fn path_aliases<'a>(
     nodes_dir: &Path,
     programs: impl Iterator<Item = &'a Program>,
+    settings: &Settings,
 ) -> PathAliases {
-    let cwd = original_cwd().filter(|dir| !is_shared(dir));
+    let cwd = original_cwd(settings).filter(|dir| !is_shared(dir));
     let mut paths: Vec<_> = programs.flat_map(named_paths).collect();
     if let Some(cwd) = &cwd {
         // `python3 -m` finds its program through a variable.
-        paths.extend(runtime_dirs().filter(|dir| dir.starts_with(cwd)));
+        paths.extend(runtime_dirs(settings).filter(|dir| dir.starts_with(cwd)));
     }
 
     let mut aliases = PathAliases::new(&real_path(nodes_dir));
@@ -40,8 +40,8 @@ pub(crate) fn path_aliases<'a>(
 }
 
 /// Returns the current directory, or its counterpart in the run that this process replays.
-fn original_cwd() -> Option<PathBuf> {
-    match restored_environment() {
+fn original_cwd(settings: &Settings) -> Option<PathBuf> {
+    match settings.variables() {
         Some(recorded) => Some(recorded.project_dir.clone()),
         None => std::env::current_dir().ok(),
     }

@@ -12,6 +12,7 @@ use workloads::event::ResourceLimit;
 
 use super::{Trust, memory_limit_bytes};
 use crate::os::dir_entries;
+use crate::program::Settings;
 
 /// The factor by which builds and cluster servers may exceed `--disk-limit`. Compilers need room.
 pub(crate) const BUILD_DISK_FACTOR: u64 = 8;
@@ -25,6 +26,7 @@ pub(crate) fn exceeded_disk_limit(
     dir: &Path,
     pids: &[Pid],
     max_bytes: u64,
+    settings: &Settings,
 ) -> Option<ResourceLimit> {
     let device = dir.metadata().map(|dir| dir.dev()).ok();
     let mut remaining = max_bytes;
@@ -38,8 +40,8 @@ pub(crate) fn exceeded_disk_limit(
         }
     }
 
-    if memory_bytes > memory_limit_bytes() {
-        return Some(ResourceLimit::Memory(memory_limit_bytes()));
+    if memory_bytes > memory_limit_bytes(settings) {
+        return Some(ResourceLimit::Memory(memory_limit_bytes(settings)));
     }
     match check_size(dir, remaining) {
         Ok(_) => None,
@@ -65,8 +67,8 @@ fn unnamed_files(pids: &[Pid]) -> impl Iterator<Item = fs::Metadata> {
 
 /// Deletes a node's working directory after its run if it is large and belongs to a submission.
 /// Otherwise the runs of one student could fill the disk. Returns whether it was deleted.
-pub(crate) fn discard_large_dir(dir: &Path) -> bool {
-    if Trust::current() != Trust::Submission || check_size(dir, MAX_KEPT_BYTES).is_ok() {
+pub(crate) fn discard_large_dir(dir: &Path, trust: Trust) -> bool {
+    if trust != Trust::Submission || check_size(dir, MAX_KEPT_BYTES).is_ok() {
         return false;
     }
     remove_tree(dir).is_ok()
@@ -83,7 +85,9 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let mut file = tempfile::tempfile_in(dir.path()).unwrap();
         file.write_all(&[1; 2 << 20]).unwrap();
-        let exceeds = |pids: &[Pid]| exceeded_disk_limit(dir.path(), pids, 1 << 20).is_some();
+        let exceeds = |pids: &[Pid]| {
+            exceeded_disk_limit(dir.path(), pids, 1 << 20, &Settings::unsandboxed()).is_some()
+        };
         assert!(!exceeds(&[]));
         assert_eq!(exceeds(&[Pid::this()]), cfg!(target_os = "linux"));
     }

@@ -12,10 +12,8 @@ use std::path::{Path, PathBuf};
 use sandbox::lookup;
 
 use crate::os::dir_entries;
-use crate::program::Program;
-use crate::program::environment::{
-    NOT_RECORDED, RecordedVariables, env_var, own_recorded_values, restored_environment,
-};
+use crate::program::environment::{NOT_RECORDED, RecordedVariables, env_var, own_recorded_values};
+use crate::program::{Program, Settings};
 
 /// Variables that name the directories of runtimes and packages, which programs may read.
 const LOCATION_VARS: &[&str] = &[
@@ -88,19 +86,19 @@ type EnvVars = BTreeMap<String, OsString>;
 
 /// Returns the variables of this process for a confined worker, which cannot look up the defaults
 /// in the home directory.
-pub(crate) fn current_environment() -> RecordedVariables {
+pub(crate) fn current_environment(settings: &Settings) -> RecordedVariables {
     let to_text = |(name, value): (String, OsString)| (name, value.to_string_lossy().into_owned());
     RecordedVariables {
-        values: inherited_vars().into_iter().map(to_text).collect(),
+        values: inherited_vars(settings).into_iter().map(to_text).collect(),
         is_own: true,
         project_dir: env::current_dir().unwrap_or_default(),
     }
 }
 
 /// Returns the names that `--env` passes on, in this command or in the restored run.
-pub(crate) fn passthrough_names() -> Vec<&'static str> {
-    let mut names: Vec<_> = super::env_flag_names().iter().map(String::as_str).collect();
-    if let Some(values) = own_recorded_values() {
+pub(crate) fn passthrough_names(settings: &Settings) -> Vec<&str> {
+    let mut names: Vec<_> = settings.flags.env.iter().map(String::as_str).collect();
+    if let Some(values) = own_recorded_values(settings) {
         for (name, value) in values {
             if value == NOT_RECORDED {
                 names.push(name);
@@ -134,9 +132,9 @@ fn allowed_names() -> impl Iterator<Item = &'static str> {
 }
 
 /// Returns the allowlisted variables, with defaults for runtimes installed in the home directory.
-fn inherited_vars() -> EnvVars {
+fn inherited_vars(settings: &Settings) -> EnvVars {
     let mut vars = EnvVars::new();
-    if own_recorded_values().is_none()
+    if own_recorded_values(settings).is_none()
         && let Some(home) = env::home_dir()
     {
         for (name, relative_dir, marker) in HOME_DEFAULTS {
@@ -151,7 +149,7 @@ fn inherited_vars() -> EnvVars {
     }
 
     for name in allowed_names() {
-        if let Some(value) = env_var(name) {
+        if let Some(value) = env_var(name, settings) {
             vars.insert(name.to_owned(), value);
         }
     }
@@ -185,8 +183,8 @@ fn user_gem_path(home: &Path) -> Option<OsString> {
 }
 
 /// Returns the runtime and package directories that the inherited variables refer to.
-pub(super) fn runtime_dirs() -> impl Iterator<Item = PathBuf> {
-    let vars = inherited_vars();
+pub(super) fn runtime_dirs(settings: &Settings) -> impl Iterator<Item = PathBuf> {
+    let vars = inherited_vars(settings);
     let mut dirs: Vec<PathBuf> = LOCATION_VARS
         .iter()
         .filter_map(|name| vars.get(*name))
@@ -206,9 +204,12 @@ pub(super) fn runtime_dirs() -> impl Iterator<Item = PathBuf> {
 }
 
 /// Returns the absolute paths in which runtimes look for the user's modules.
-pub(super) fn module_dirs() -> Vec<PathBuf> {
+pub(super) fn module_dirs(settings: &Settings) -> Vec<PathBuf> {
     let mut dirs = Vec::new();
-    for value in MODULE_VARS.into_iter().filter_map(env_var) {
+    for value in MODULE_VARS
+        .into_iter()
+        .filter_map(|name| env_var(name, settings))
+    {
         for entry in value.to_string_lossy().split(':') {
             dirs.push(PathBuf::from(entry.trim_end_matches('*')));
         }
@@ -219,14 +220,14 @@ pub(super) fn module_dirs() -> Vec<PathBuf> {
 
 /// Returns the inherited variables whose values are inputs of a result. The others only locate
 /// files, and differ between equivalent machines.
-pub(crate) fn input_variables() -> EnvVars {
-    let mut vars = inherited_vars();
+pub(crate) fn input_variables(settings: &Settings) -> EnvVars {
+    let mut vars = inherited_vars(settings);
     vars.retain(|name, value| {
         let is_location = value.as_encoded_bytes().starts_with(b"/") || name == "PATH";
         !is_location || RUNTIME_VARS.contains(&name.as_str())
     });
 
-    for name in passthrough_names() {
+    for name in passthrough_names(settings) {
         if let Some(value) = env::var_os(name) {
             vars.insert(name.to_owned(), value);
         }
@@ -235,11 +236,11 @@ pub(crate) fn input_variables() -> EnvVars {
 }
 
 /// Returns the complete environment of a program, with `HOME` and `TMPDIR` set to `home`.
-pub(crate) fn program_environment(program: &Program, home: &Path) -> EnvVars {
+pub(crate) fn program_environment(program: &Program, home: &Path, settings: &Settings) -> EnvVars {
     let is_traced = home == Path::new(STABLE_CWD_PATH);
-    let mut vars = match restored_environment() {
+    let mut vars = match settings.variables() {
         Some(recorded) if is_traced && !recorded.is_own => foreign_vars(recorded),
-        _ => inherited_vars(),
+        _ => inherited_vars(settings),
     };
 
     for (name, value) in FIXED_VARS {
@@ -247,12 +248,12 @@ pub(crate) fn program_environment(program: &Program, home: &Path) -> EnvVars {
     }
     vars.insert("HOME".to_owned(), home.into());
     vars.insert("TMPDIR".to_owned(), home.into());
-    if let Some(name) = super::grading::marker_variable() {
+    if let Some(name) = super::grading::marker_variable(settings) {
         vars.insert(name.to_owned(), "1".into());
     }
 
     if !is_traced
-        && let Some(layers) = super::active_layers()
+        && let Some(layers) = settings.layers
         && !layers.namespaces
         && layers.landlock_abi > 0
     {
@@ -265,7 +266,7 @@ pub(crate) fn program_environment(program: &Program, home: &Path) -> EnvVars {
         vars.insert("JAVA_TOOL_OPTIONS".to_owned(), options);
     }
 
-    for name in passthrough_names() {
+    for name in passthrough_names(settings) {
         if let Some(value) = env::var_os(name) {
             vars.insert(name.to_owned(), value);
         }
@@ -285,10 +286,13 @@ pub(crate) fn program_environment(program: &Program, home: &Path) -> EnvVars {
 
 /// Returns the environment to store with a run. The values of `--env` variables are redacted,
 /// because the run may be shared.
-pub(crate) fn recorded_environment(program: &Program) -> BTreeMap<String, String> {
-    let redacted_names = passthrough_names();
+pub(crate) fn recorded_environment(
+    program: &Program,
+    settings: &Settings,
+) -> BTreeMap<String, String> {
+    let redacted_names = passthrough_names(settings);
     let mut vars = BTreeMap::new();
-    for (name, value) in program_environment(program, STABLE_CWD_PATH.as_ref()) {
+    for (name, value) in program_environment(program, STABLE_CWD_PATH.as_ref(), settings) {
         let text = if redacted_names.contains(&name.as_str()) {
             NOT_RECORDED.to_owned()
         } else {

@@ -9,15 +9,14 @@ use sandbox::{Access, Policy, Sandbox, View};
 use workloads::event::{ResourceLimit, StartError};
 
 use super::shadow_memory::has_shadow_memory;
-use super::{
-    SETTINGS, Trust, active_layers, disk_limit_bytes, files, is_within, memory_limit_bytes,
-};
+use super::{disk_limit_bytes, files, is_within, memory_limit_bytes};
 use crate::os;
-use crate::program::Program;
+use crate::program::{Program, Settings};
 
 /// A factory for the sandboxes of the nodes of one program.
 pub(crate) struct SandboxFactory {
     pub(crate) program: Program,
+    pub(crate) settings: Settings,
     /// The file system view that all nodes share, or `None` if the sandbox is disabled.
     view: Option<View>,
     is_traced: bool,
@@ -28,17 +27,14 @@ pub(crate) struct SandboxFactory {
 impl SandboxFactory {
     /// Creates a factory for a program whose paths are absolute. The log directory `nodes_dir` and
     /// the run directory that contains it are hidden.
-    pub(crate) fn new(program: &Program, nodes_dir: &Path) -> Self {
-        let view = if active_layers().is_some()
-            && let Some(settings) = SETTINGS.get()
-        {
-            Some(files::build_view(program, nodes_dir, settings))
-        } else {
-            None
-        };
+    pub(crate) fn new(program: &Program, nodes_dir: &Path, settings: &Settings) -> Self {
+        let view = settings
+            .layers
+            .map(|_| files::build_view(program, nodes_dir, settings));
 
         Self {
             view,
+            settings: settings.clone(),
             program: program.clone(),
             is_traced: false,
             has_shadow_memory: has_shadow_memory(&program.bin),
@@ -78,6 +74,7 @@ impl SandboxFactory {
                 ..self.program.clone()
             },
             view: self.view.clone(),
+            settings: self.settings.clone(),
             ..*self
         }
     }
@@ -88,7 +85,7 @@ impl SandboxFactory {
             return None;
         }
 
-        let limit = memory_limit_bytes();
+        let limit = memory_limit_bytes(&self.settings);
         let is_exceeded = pids.iter().any(|pid| os::resident_bytes(*pid) > limit);
         is_exceeded.then_some(ResourceLimit::Memory(limit))
     }
@@ -115,7 +112,7 @@ impl SandboxFactory {
         let is_unprivileged = self.program.is_unprivileged;
         let directory = dir.as_deref().unwrap_or(node_dir).to_owned();
 
-        let Some(layers) = active_layers() else {
+        let Some(layers) = self.settings.layers else {
             return Ok(self.without_isolation(&directory));
         };
         let Some(mut view) = self.view.clone() else {
@@ -143,12 +140,12 @@ impl SandboxFactory {
             has_network: dir.is_some() && !self.is_traced && !self.program.is_offline,
             is_traced: self.is_traced,
             is_unprivileged,
-            has_plain_files: Trust::current().is_graded(),
-            max_file_bytes: disk_limit_bytes(),
+            has_plain_files: self.settings.trust.is_graded(),
+            max_file_bytes: disk_limit_bytes(&self.settings),
             max_memory_bytes: if self.has_shadow_memory {
                 u64::MAX
             } else {
-                memory_limit_bytes()
+                memory_limit_bytes(&self.settings)
             },
         };
         Sandbox::new(&policy, layers).map(Some)

@@ -3,7 +3,6 @@
 
 use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Path, PathBuf};
-use std::sync::LazyLock;
 use std::time::Duration;
 use std::{env, fs, io};
 
@@ -12,12 +11,12 @@ use results::run_dir::remove_tree;
 use results::untrusted::UntrustedDir;
 use sandbox::{Access, View, lookup};
 
+use super::Trust;
 use super::env_vars::runtime_dirs;
-use super::{Settings, Trust, WorkerSettings};
 use crate::os::dir_entries;
 use crate::program::environment::env_var;
 use crate::program::files::private_paths;
-use crate::program::{Grant, Program, find_in_path, shebang_interpreters};
+use crate::program::{Grant, Program, Settings, find_in_path, shebang_interpreters};
 
 /// Executables in `PATH` that are often symlinks into an installation elsewhere.
 const RUNTIMES: [&str; 7] = [
@@ -34,10 +33,14 @@ const INSTALLATION_MARKERS: [&str; 4] = ["installs", "lib", "libexec", "versions
 /// The entries of a cache that have not been used for this long are deleted.
 const MAX_CACHE_AGE: Duration = Duration::from_secs(14 * 24 * 3600);
 
-/// The paths that every program can read.
-pub(super) static BASE_VIEW: LazyLock<View> = LazyLock::new(|| {
+/// Returns the paths that every program can read.
+pub(super) fn base_view(settings: &Settings) -> &View {
+    settings.base_view.get_or_init(|| build_base_view(settings))
+}
+
+fn build_base_view(settings: &Settings) -> View {
     let mut view = View::with_system_defaults();
-    let path = env_var("PATH").unwrap_or_default();
+    let path = env_var("PATH", settings).unwrap_or_default();
     for dir in env::split_paths(&path).filter(|dir| dir.is_absolute() && !is_shared(dir)) {
         if let Some(root) = installation_root(&dir) {
             view.set_access(Access::Read, [root]);
@@ -46,17 +49,20 @@ pub(super) static BASE_VIEW: LazyLock<View> = LazyLock::new(|| {
     }
 
     for name in RUNTIMES {
-        if let Some(runtime) = find_in_path(Path::new(name), Path::new("/")) {
+        if let Some(runtime) = find_in_path(Path::new(name), Path::new("/"), settings) {
             add_interpreter(&mut view, &runtime);
         }
     }
-    view.set_access(Access::Read, runtime_dirs().filter(|dir| !is_shared(dir)));
+    view.set_access(
+        Access::Read,
+        runtime_dirs(settings).filter(|dir| !is_shared(dir)),
+    );
     // A virtual environment links to its interpreter, but the links of a project grant nothing.
     let uv_interpreters = env::home_dir().map(|home| home.join(".local/share/uv/python"));
     view.set_access(Access::Read, uv_interpreters);
     view.set_access(Access::Read, lookup::current_exe());
     view
-});
+}
 
 /// Extension of the empty marker file next to the copy of a submission. Commands such as `replay`
 /// use the marker to find the root of the submission that contains a program.
@@ -65,7 +71,7 @@ pub(crate) const SUBMISSION_MARKER_EXTENSION: &str = "handed-in";
 /// Builds the file system view of a program whose paths are absolute. The directories of its nodes
 /// are not included.
 pub(super) fn build_view(program: &Program, nodes_dir: &Path, settings: &Settings) -> View {
-    let mut view = BASE_VIEW.clone();
+    let mut view = base_view(settings).clone();
     let cwd = env::current_dir().unwrap_or_default();
     let hidden_dirs = settings.hidden.iter().filter(|dir| !is_shared(dir));
     view.set_access(Access::Hidden, hidden_dirs);
@@ -75,7 +81,7 @@ pub(super) fn build_view(program: &Program, nodes_dir: &Path, settings: &Setting
         view.set_access(Access::Hidden, [run_dir]);
     }
 
-    add_program(&mut view, program);
+    add_program(&mut view, program, settings);
     if program.dir.is_some() {
         view.set_access(Access::Read, ["/etc/resolv.conf"]);
     }
@@ -83,15 +89,15 @@ pub(super) fn build_view(program: &Program, nodes_dir: &Path, settings: &Setting
     view.set_access(Access::Read, &settings.flags.sandbox_read);
 
     view.set_access(Access::Hidden, state_dir());
-    view.set_access(Access::Hidden, [work_root(), nodes_dir.to_owned()]);
-    if Trust::current() == Trust::Submission {
-        view.set_access(Access::Hidden, super::grading::installed_binaries());
+    view.set_access(Access::Hidden, [work_root(settings), nodes_dir.to_owned()]);
+    if settings.trust == Trust::Submission {
+        view.set_access(Access::Hidden, super::grading::installed_binaries(settings));
     }
     view
 }
 
 /// Exposes the folder and the grants of a program.
-pub(super) fn add_program(view: &mut View, program: &Program) {
+pub(super) fn add_program(view: &mut View, program: &Program, settings: &Settings) {
     let grants = program.all_grants();
     if let Some(folder) = &program.folder {
         add_folder(view, folder);
@@ -118,13 +124,13 @@ pub(super) fn add_program(view: &mut View, program: &Program) {
         } else if let Some(root) = submission_root(path) {
             add_folder(view, root);
         } else {
-            add_named_path(view, path);
+            add_named_path(view, path, settings);
         }
     }
 }
 
 /// Exposes a path that the user named, with the files next to it.
-fn add_named_path(view: &mut View, path: &Path) {
+fn add_named_path(view: &mut View, path: &Path, settings: &Settings) {
     add_folder(view, path);
     if let Some(real) = lookup::canonicalize(path)
         && real != path
@@ -134,16 +140,16 @@ fn add_named_path(view: &mut View, path: &Path) {
     add_interpreter(view, path);
 
     // A tool from pipx needs its own virtual environment. Any other `#!` line may be a student's.
-    if is_in_search_path(path) {
-        for interpreter in shebang_interpreters(path) {
+    if is_in_search_path(path, settings) {
+        for interpreter in shebang_interpreters(path, settings) {
             add_interpreter(view, &interpreter);
         }
     }
 }
 
 /// Returns whether the directory of `file` is in `PATH`.
-pub(crate) fn is_in_search_path(file: &Path) -> bool {
-    let search_path = env_var("PATH").unwrap_or_default();
+pub(crate) fn is_in_search_path(file: &Path, settings: &Settings) -> bool {
+    let search_path = env_var("PATH", settings).unwrap_or_default();
     env::split_paths(&search_path).any(|dir| file.parent() == Some(&dir))
 }
 
@@ -277,7 +283,7 @@ pub(crate) fn user_cache(name: &str) -> io::Result<PathBuf> {
     }
 
     // The home directory may be read-only, as in some containers.
-    create_private_dir(work_root().with_extension(name))
+    create_private_dir(shared_work_root().with_extension(name))
 }
 
 /// Deletes the entries of a cache that have not been modified for `MAX_CACHE_AGE`.
@@ -304,11 +310,15 @@ fn xdg_dir(variable: &str, home_fallback: &str) -> Option<PathBuf> {
 
 /// Returns the per-user directory for runs in virtual time. Each concurrent run keeps its working
 /// directories in its own numbered subdirectory.
-pub(crate) fn work_root() -> PathBuf {
-    match WorkerSettings::current() {
+pub(crate) fn work_root(settings: &Settings) -> PathBuf {
+    match &settings.worker {
         Some(worker) => worker.scratch_dir.clone(),
-        None => format!("/tmp/splitbrain-{}", nix::unistd::getuid()).into(),
+        None => shared_work_root(),
     }
+}
+
+fn shared_work_root() -> PathBuf {
+    format!("/tmp/splitbrain-{}", nix::unistd::getuid()).into()
 }
 
 /// Creates `dir` with mode 0700 if it is missing, and checks that the current user owns it.

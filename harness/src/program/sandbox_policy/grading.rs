@@ -1,4 +1,4 @@
-//! Records how far this process trusts the programs that it starts.
+//! Describes how far this process trusts the programs that it starts.
 //!
 //! A submission must not run the reference nodes that are built into this binary. There are two
 //! independent defenses. The sandbox hides every installed copy of the binary. In addition, the
@@ -7,21 +7,19 @@
 //! submission.
 
 use std::path::PathBuf;
-use std::sync::{Mutex, PoisonError};
 
 use sandbox::lookup;
+use serde::{Deserialize, Serialize};
 
-use super::WorkerSettings;
 use crate::os;
+use crate::program::Settings;
 use crate::program::environment::env_var;
 
 /// The mark on systems that have no better one. A program can remove it.
 const MARKER_VAR: &str = "SPLITBRAIN_GRADING";
 
-static TRUST: Mutex<Trust> = Mutex::new(Trust::Own);
-
 /// The trust in the programs under test. Each level has the restrictions of those before it.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Trust {
     /// The user's own programs, as in `test` and `campaign`.
     Own,
@@ -38,24 +36,6 @@ impl Trust {
         if is_graded { Self::Graded } else { Self::Own }
     }
 
-    /// Returns the level of this process. A confined worker always works for `grade`.
-    pub(crate) fn current() -> Self {
-        let installed = *TRUST.lock().unwrap_or_else(PoisonError::into_inner);
-        if installed == Self::Own && WorkerSettings::current().is_some() {
-            Self::Graded
-        } else {
-            installed
-        }
-    }
-
-    /// Applies this level to all programs that this process starts from now on.
-    pub(crate) fn install(self) {
-        *TRUST.lock().unwrap_or_else(PoisonError::into_inner) = self;
-        if self == Self::Submission {
-            os::set_inherited_mark();
-        }
-    }
-
     /// Returns whether the restrictions of `grade` apply.
     pub(crate) fn is_graded(self) -> bool {
         self != Self::Own
@@ -68,14 +48,14 @@ pub(crate) fn is_started_by_grader() -> bool {
 }
 
 /// Returns the environment variable that marks a submission, if this system needs one.
-pub(super) fn marker_variable() -> Option<&'static str> {
-    let is_needed = Trust::current() == Trust::Submission && !os::has_inherited_mark();
+pub(super) fn marker_variable(settings: &Settings) -> Option<&'static str> {
+    let is_needed = settings.trust == Trust::Submission && !os::has_inherited_mark();
     is_needed.then_some(MARKER_VAR)
 }
 
 /// Returns the running binary, and every file in `PATH` that has its usual name.
-pub(super) fn installed_binaries() -> Vec<PathBuf> {
-    let path = env_var("PATH").unwrap_or_default();
+pub(super) fn installed_binaries(settings: &Settings) -> Vec<PathBuf> {
+    let path = env_var("PATH", settings).unwrap_or_default();
     let mut files: Vec<_> = std::env::split_paths(&path)
         .map(|dir| dir.join("splitbrain"))
         .collect();

@@ -1,7 +1,7 @@
 //! Restricts the programs under test through a sandbox and a filtered environment.
 //!
-//! The settings are global to the process, so that every code path that starts a program applies
-//! them. See `docs/concepts/sandbox.md` for the rules.
+//! Every code path that starts a program needs the [`Settings`], and applies them.
+//! See `docs/concepts/sandbox.md` for the rules.
 
 mod aliases;
 mod disk;
@@ -13,7 +13,6 @@ mod shadow_memory;
 mod worker;
 
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
 
 use clap::{Args, ValueEnum};
 use results::document::{SandboxInfo, SandboxLevel};
@@ -23,6 +22,7 @@ use serde::{Deserialize, Serialize};
 use workloads::event::SandboxRestriction;
 
 use crate::os;
+use crate::program::Settings;
 pub(crate) use aliases::{is_installed, is_system_path, path_aliases};
 pub(crate) use disk::{BUILD_DISK_FACTOR, discard_large_dir, exceeded_disk_limit};
 pub(crate) use env_vars::{
@@ -36,7 +36,7 @@ pub(crate) use files::{
 };
 pub(crate) use grading::{Trust, is_started_by_grader};
 pub(crate) use shadow_memory::{has_dynamic_symbol, has_shadow_memory};
-pub(crate) use worker::{WorkerAccess, WorkerSettings, find_outward_link};
+pub(crate) use worker::{WorkerAccess, find_outward_link};
 
 /// Default of `--memory-limit`.
 const DEFAULT_MEMORY_LIMIT_MIB: u32 = 8192;
@@ -95,8 +95,6 @@ pub(crate) enum SandboxFlagsError {
         gaps.join(", ")
     )]
     PartialSandbox { gaps: Vec<&'static str> },
-    #[error(transparent)]
-    CannotHideMemory(nix::Error),
 }
 
 /// Parses the argument of `--sandbox-read`.
@@ -105,103 +103,81 @@ fn parse_existing_path(text: &str) -> std::io::Result<PathBuf> {
     Ok(PathBuf::from(text))
 }
 
-struct Settings {
-    flags: SandboxFlags,
-    /// Directories that programs must not see, such as the output directory and the submissions
-    /// being graded.
-    hidden: Vec<PathBuf>,
-}
-
-static SETTINGS: OnceLock<Settings> = OnceLock::new();
-
-/// Returns the isolation layers that this machine supports, or `None` if the sandbox is disabled.
-pub(crate) fn active_layers() -> Option<Layers> {
-    if let Some(worker) = WorkerSettings::current() {
-        return worker.layers;
-    }
-    match SETTINGS.get()?.flags.sandbox {
-        SandboxMode::Auto | SandboxMode::On => Some(Layers::probe()),
-        SandboxMode::Off => None,
-    }
-}
-
-/// Returns the variable names given by `--env`.
-fn env_flag_names() -> &'static [String] {
-    SETTINGS.get().map_or(&[], |settings| &settings.flags.env)
-}
-
 /// Returns the paths of `--sandbox-read`, and those in which runtimes look for the user's modules.
-pub(crate) fn extra_input_paths() -> Vec<PathBuf> {
-    let mut paths = env_vars::module_dirs();
-    if let Some(settings) = SETTINGS.get() {
-        paths.extend_from_slice(&settings.flags.sandbox_read);
-    }
+pub(crate) fn extra_input_paths(settings: &Settings) -> Vec<PathBuf> {
+    let mut paths = env_vars::module_dirs(settings);
+    paths.extend_from_slice(&settings.flags.sandbox_read);
     paths
 }
 
 /// Returns whether the project at `source` is built without a network. That applies to `grade`, and
 /// to any later command on one of its runs or copies.
-pub(crate) fn builds_offline(source: &Path) -> bool {
-    let is_allowed = SETTINGS
-        .get()
-        .is_none_or(|settings| settings.flags.build_network);
-    let is_untrusted = Trust::current().is_graded() || submission_root(source).is_some();
-    let is_enforced = active_layers().is_some_and(|layers| layers.namespaces || layers.seccomp);
+pub(crate) fn builds_offline(source: &Path, settings: &Settings) -> bool {
+    let is_allowed = settings.flags.build_network;
+    let is_untrusted = settings.trust.is_graded() || submission_root(source).is_some();
+    let is_enforced = settings
+        .layers
+        .is_some_and(|layers| layers.namespaces || layers.seccomp);
     is_untrusted && !is_allowed && is_enforced
 }
 
 /// Returns the maximum size of one node's files.
-pub(crate) fn disk_limit_bytes() -> u64 {
-    let given = SETTINGS
-        .get()
-        .and_then(|settings| settings.flags.disk_limit);
+pub(crate) fn disk_limit_bytes(settings: &Settings) -> u64 {
+    let given = settings.flags.disk_limit;
     u64::from(given.unwrap_or(DEFAULT_DISK_LIMIT_MIB)) << 20
 }
 
 /// Returns the maximum memory of one process.
-pub(crate) fn memory_limit_bytes() -> u64 {
-    let given = SETTINGS
-        .get()
-        .and_then(|settings| settings.flags.memory_limit);
+pub(crate) fn memory_limit_bytes(settings: &Settings) -> u64 {
+    let given = settings.flags.memory_limit;
     u64::from(given.unwrap_or(DEFAULT_MEMORY_LIMIT_MIB)) << 20
 }
 
 impl SandboxFlags {
-    /// Installs these flags as the settings of this process, with directories to hide from
-    /// programs.
-    ///
-    /// Programs are not sandboxed until this is called. Only the first call sets the settings.
+    /// The flags of a command line with only `--sandbox off`.
+    pub(super) const OFF: Self = Self {
+        sandbox: SandboxMode::Off,
+        sandbox_read: Vec::new(),
+        env: Vec::new(),
+        build_network: false,
+        memory_limit: None,
+        disk_limit: None,
+    };
+
+    /// Probes the machine, and returns the settings that these flags select.
     ///
     /// # Errors
     ///
-    /// Fails if a flag needs more of the sandbox than is available, or if the memory of this
-    /// process cannot be hidden from programs.
-    pub(crate) fn apply(&self, hidden: &[PathBuf]) -> Result<(), SandboxFlagsError> {
-        SETTINGS.get_or_init(|| Settings {
-            flags: self.clone(),
-            hidden: hidden.to_vec(),
-        });
-
-        let Some(layers) = active_layers() else {
+    /// Fails if a flag needs more of the sandbox than is available.
+    pub(crate) fn to_settings(&self) -> Result<Settings, SandboxFlagsError> {
+        if self.sandbox == SandboxMode::Off {
             if self.memory_limit.is_some() {
                 return Err(SandboxFlagsError::MemoryLimitWithoutSandbox);
             }
-            return Ok(());
-        };
+            return Ok(Settings::new(self.clone(), None));
+        }
+
+        let layers = Layers::probe();
         let gaps = layers.gaps();
         if self.sandbox == SandboxMode::On && !gaps.is_empty() {
             return Err(SandboxFlagsError::PartialSandbox { gaps });
         }
-
-        os::set_non_dumpable().map_err(SandboxFlagsError::CannotHideMemory)
+        Ok(Settings::new(self.clone(), Some(layers)))
     }
 }
 
+/// Raises the open file limit of this process, and hides its memory from sandboxed programs.
+pub(crate) fn prepare_process(settings: &Settings) -> std::io::Result<()> {
+    os::raise_open_file_limit();
+    if settings.layers.is_some() {
+        os::set_non_dumpable()?;
+    }
+    Ok(())
+}
+
 /// Returns the shell flags that reproduce the current sandbox settings, each with a leading space.
-pub(crate) fn format_flags() -> String {
-    let Some(Settings { flags, .. }) = SETTINGS.get() else {
-        return String::new();
-    };
+pub(crate) fn format_flags(settings: &Settings) -> String {
+    let flags = &settings.flags;
 
     let mut text = String::new();
     for path in &flags.sandbox_read {
@@ -229,8 +205,8 @@ pub(crate) fn format_flags() -> String {
 }
 
 /// Describes the active sandbox, for verdict documents.
-pub(crate) fn current_sandbox_info(has_network: bool) -> SandboxInfo {
-    describe_layers(active_layers().unwrap_or_default(), has_network)
+pub(crate) fn current_sandbox_info(has_network: bool, settings: &Settings) -> SandboxInfo {
+    describe_layers(settings.layers.unwrap_or_default(), has_network)
 }
 
 /// Returns the sandbox level that `layers` provide, and the resources that they do not isolate.
@@ -260,7 +236,7 @@ pub(crate) fn describe_layers(layers: Layers, has_network: bool) -> SandboxInfo 
 }
 
 /// Returns the rule of the sandbox that a program's error message points to, if any.
-pub(crate) fn find_restriction(error: &str) -> Option<SandboxRestriction> {
+pub(crate) fn find_restriction(error: &str, settings: &Settings) -> Option<SandboxRestriction> {
     const WRITE_ERRORS: [&str; 2] = ["read-only file system", "permission denied"];
     const READ_ERRORS: [&str; 7] = [
         "can't open file",
@@ -273,11 +249,11 @@ pub(crate) fn find_restriction(error: &str) -> Option<SandboxRestriction> {
     ];
     const IPC_NAMES: [&str; 3] = ["shmget", "semget", "shared memory segment"];
 
-    if Trust::current() == Trust::Submission && error.contains("splitbrain:") {
+    if settings.trust == Trust::Submission && error.contains("splitbrain:") {
         return Some(SandboxRestriction::Harness);
     }
     // The other restrictions apply only in a sandbox.
-    active_layers()?;
+    settings.layers?;
 
     let error = error.to_lowercase();
     let contains_any = |patterns: &[&str]| patterns.iter().any(|pattern| error.contains(pattern));

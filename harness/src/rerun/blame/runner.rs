@@ -16,7 +16,7 @@ use results::{Exit, VerdictDocument};
 use super::report::{Samples, to_document};
 use super::{Baseline, NarrowingSearch, Tally, Trial, TurningPointSearch};
 use crate::error::FatalError;
-use crate::program::Program;
+use crate::program::{Program, Settings};
 use crate::rerun::{Rerun, SearchLimits};
 use crate::run::RunError;
 use crate::run::recorded_run::RecordedRun;
@@ -52,12 +52,16 @@ pub(crate) fn save(
     recorded: &RecordedRun,
     verdict: &VerdictDocument,
     blame: &BlameDocument,
+    settings: &Settings,
 ) -> Result<(), RunDirError> {
     recorded.directory.write_blame(blame)?;
-    save_html(&CommandOutcome {
-        dir: recorded.directory.path().to_owned(),
-        document: ResultDocument::Run(verdict.clone().into()),
-    })
+    save_html(
+        &CommandOutcome {
+            dir: recorded.directory.path().to_owned(),
+            document: ResultDocument::Run(verdict.clone().into()),
+        },
+        settings,
+    )
 }
 
 /// Returns the verdict of a run that failed in virtual time, and an error for any other run.

@@ -51,7 +51,9 @@ pub(crate) fn sweep(
              --option power_at_sync={sync}."
         ));
         let request = with_crash_point(request, sync);
-        verdict = executor.block_on(async |stop| run::run(&request, &mut |_| {}, stop).await)?;
+        verdict = executor.block_on(async |stop, settings| {
+            run::run(&request, &mut |_| {}, stop, settings).await
+        })?;
         if verdict.verdict != Verdict::Valid {
             return Ok(verdict);
         }

@@ -16,7 +16,7 @@ use super::{NearbySchedules, ReplayContext, RetestOutcome, replay_verdict};
 use crate::driver::virtual_time::Probes;
 use crate::driver::virtual_time::capture::Capture;
 use crate::error::FatalError;
-use crate::program::{Program, program_argv};
+use crate::program::{Program, Settings, program_argv};
 use crate::rerun::Rerun;
 use crate::run::recorded_run::RecordedRun;
 use crate::run::report::save_html;
@@ -72,7 +72,13 @@ impl Replayer<'_> {
         let replayed = RunDir::open(&dir)?;
         let logs = log_paths(&recorded.plan.layout);
         let comparison = compare_runs(&recorded.directory, &replayed, &logs)?;
-        let mut context = replay_context(recorded, self.program, &replayed, &verdict);
+        let mut context = replay_context(
+            recorded,
+            self.program,
+            &replayed,
+            &verdict,
+            &self.executor.settings,
+        );
         let reproduction = replay_verdict(&comparison, &context);
         let has_diverged = reproduction == Verdict::Invalid;
 
@@ -160,7 +166,11 @@ impl Replayer<'_> {
                 Verdict::Valid => {}
                 Verdict::Unknown => nearby.undecided += 1,
                 Verdict::Invalid => {
-                    *verdict = move_run(&scratch.path().canonicalize()?, dir)?;
+                    *verdict = move_run(
+                        &scratch.path().canonicalize()?,
+                        dir,
+                        &self.executor.settings,
+                    )?;
                     nearby.has_failed = true;
                 }
             }
@@ -172,7 +182,7 @@ impl Replayer<'_> {
     fn finish(&self, verdict: &VerdictDocument, is_needed: bool) -> Result<bool, FatalError> {
         let is_kept = is_needed || self.out.is_some();
         if is_kept {
-            save_html(&CommandOutcome::from_run(verdict))?;
+            save_html(&CommandOutcome::from_run(verdict), &self.executor.settings)?;
         } else {
             remove_tree(verdict.run_dir.as_ref())?;
         }
@@ -227,12 +237,16 @@ fn create_replay_dir(parent: Option<&Path>, plan: &Plan) -> PathBuf {
 }
 
 /// Replaces the run at `to` with that at `from`, and returns its updated verdict.
-pub(crate) fn move_run(from: &Path, to: &Path) -> Result<VerdictDocument, FatalError> {
+pub(crate) fn move_run(
+    from: &Path,
+    to: &Path,
+    settings: &Settings,
+) -> Result<VerdictDocument, FatalError> {
     remove_tree(to)?;
     std::fs::rename(from, to)?;
     let directory = RunDir::open(to)?;
     let mut verdict = directory.read_verdict()?;
-    verdict.replay = replay_command(to);
+    verdict.replay = replay_command(to, settings);
     directory.write_verdict(&verdict)?;
     Ok(verdict)
 }
@@ -242,12 +256,13 @@ fn replay_context(
     program: &Program,
     replayed: &RunDir,
     verdict: &VerdictDocument,
+    settings: &Settings,
 ) -> ReplayContext {
     let mut context = ReplayContext::default();
     let mut changes = Vec::new();
 
-    let old_args = comparable_args(&recorded.program());
-    let new_args = comparable_args(&program.as_given().to_absolute(Path::new(".")));
+    let old_args = comparable_args(&recorded.program(settings));
+    let new_args = comparable_args(&program.as_given().to_absolute(Path::new("."), settings));
     if old_args != new_args {
         context.is_program_changed = true;
         changes.push(format!(

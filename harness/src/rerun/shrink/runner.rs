@@ -18,7 +18,7 @@ use super::{
 };
 use crate::driver::virtual_time::Probes;
 use crate::error::FatalError;
-use crate::program::Program;
+use crate::program::{Program, Settings};
 use crate::rerun::replay::runner::move_run;
 use crate::rerun::{Rerun, SearchLimits};
 use crate::run::recorded_run::RecordedRun;
@@ -77,13 +77,17 @@ pub(crate) fn shrink(
     }
     let TrialOutcome::Reproduced(trace) = outcome else {
         runner.executor.check_signal()?;
-        return Err(not_reproduced_error(recorded, &runner.target));
+        return Err(not_reproduced_error(
+            recorded,
+            &runner.target,
+            &executor.settings,
+        ));
     };
 
     let mut shrinker = Shrinker::new(recorded.plan.clone(), trace).for_failure(&runner.target);
     let is_complete = runner.search(&mut shrinker, limits.max_runs)?;
     runner.deadline = None;
-    let verdict = runner.dirs.finalize(&shrinker)?;
+    let verdict = runner.dirs.finalize(&shrinker, &runner.executor.settings)?;
     if let Err(error) = runner.executor.check_signal() {
         let hint = format!("The smallest run so far is in {}", verdict.run_dir);
         return Err(error.with_hint(&hint));
@@ -101,7 +105,7 @@ pub(crate) fn shrink(
         &log_paths(&shrinker.best().layout),
     )?;
     // Best effort: the run is usable without its HTML report.
-    let _ = save_html(&CommandOutcome::from_run(&verdict));
+    let _ = save_html(&CommandOutcome::from_run(&verdict), &executor.settings);
     Ok(ShrunkRun {
         shrinker,
         verdict,
@@ -127,7 +131,11 @@ pub(crate) fn shrink_target(recorded: &RecordedRun) -> Result<FailureSignature, 
     })
 }
 
-fn not_reproduced_error(recorded: &RecordedRun, target: &FailureSignature) -> FatalError {
+fn not_reproduced_error(
+    recorded: &RecordedRun,
+    target: &FailureSignature,
+    settings: &Settings,
+) -> FatalError {
     let run = recorded.directory.path().display();
     let text = if recorded.is_real_time() {
         format!(
@@ -139,7 +147,7 @@ fn not_reproduced_error(recorded: &RecordedRun, target: &FailureSignature) -> Fa
         format!(
             "cannot shrink {run}: a rerun did not reproduce the failure ({target}). Run \
              `{}` to see where it diverges and what has changed.",
-            replay_command(recorded.directory.path())
+            replay_command(recorded.directory.path(), settings)
         )
     };
     FatalError::new(Exit::Unknown, text)
@@ -217,7 +225,11 @@ impl CandidateRunner<'_> {
 
         let operations = issued.into_operations();
         if operations.len() <= max_operations {
-            move_run(&self.dirs.candidate, &self.dirs.best)?;
+            move_run(
+                &self.dirs.candidate,
+                &self.dirs.best,
+                &self.executor.settings,
+            )?;
         }
         let switches = probes
             .switches
@@ -279,10 +291,14 @@ impl OutputDirs {
     }
 
     /// Writes `shrink.json` to the best run, and returns its verdict.
-    fn finalize(&self, shrinker: &Shrinker) -> Result<VerdictDocument, FatalError> {
+    fn finalize(
+        &self,
+        shrinker: &Shrinker,
+        settings: &Settings,
+    ) -> Result<VerdictDocument, FatalError> {
         let directory = RunDir::open(&self.best)?;
         let mut verdict = directory.read_verdict()?;
-        verdict.replay = replay_command(&self.best);
+        verdict.replay = replay_command(&self.best, settings);
         directory.write_shrink_log(&to_json(shrinker, &verdict))?;
         Ok(verdict)
     }

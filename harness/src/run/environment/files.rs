@@ -16,7 +16,7 @@ use crate::driver::RunSpec;
 use crate::prepare::{OUTPUT_DIR, compiled_sources};
 use crate::program::fingerprint::{ReadBudget, binary_hash, hash_file, shell_words};
 use crate::program::sandbox_policy::{SandboxFactory, is_installed, submission_root};
-use crate::program::{Program, program_argv, shebang_interpreters};
+use crate::program::{Program, Settings, program_argv, shebang_interpreters};
 
 /// Maximum number of scripts in a chain of interpreters, as in the kernel.
 const MAX_INTERPRETERS: usize = 5;
@@ -30,17 +30,17 @@ const FINGERPRINT_DIGITS: usize = 12;
 
 /// Lists and hashes the executable, its interpreters, and any arguments that name files. Build
 /// output is left out, because it contains the path at which it was built.
-pub(super) fn program_files(program: &Program) -> Vec<ProgramFile> {
+pub(super) fn program_files(program: &Program, settings: &Settings) -> Vec<ProgramFile> {
     let mut files = Vec::new();
     if program.has_bin() {
-        files.push(describe_file(FileRole::Program, &program.bin));
+        files.push(describe_file(FileRole::Program, &program.bin, settings));
     }
 
     let mut script = program.bin.clone();
     for _ in 0..MAX_INTERPRETERS {
-        let interpreters = shebang_interpreters(&script);
+        let interpreters = shebang_interpreters(&script, settings);
         for path in &interpreters {
-            files.push(describe_file(FileRole::Interpreter, path));
+            files.push(describe_file(FileRole::Interpreter, path, settings));
         }
         match interpreters.last() {
             Some(last) => script.clone_from(last),
@@ -51,7 +51,7 @@ pub(super) fn program_files(program: &Program) -> Vec<ProgramFile> {
     for argument in program.all_args() {
         let path = Path::new(&argument);
         if path.is_absolute() && path.is_file() {
-            files.push(describe_file(FileRole::Argument, path));
+            files.push(describe_file(FileRole::Argument, path, settings));
         }
     }
 
@@ -68,7 +68,7 @@ fn has_component(path: &Path, name: &str) -> bool {
 }
 
 /// Returns the fingerprints of the sources that the program or the project was compiled from.
-pub(super) fn compiled_files(program: &Program) -> BTreeMap<String, String> {
+pub(super) fn compiled_files(program: &Program, settings: &Settings) -> BTreeMap<String, String> {
     let argv = program_argv(program);
     let build_root = argv
         .iter()
@@ -77,12 +77,12 @@ pub(super) fn compiled_files(program: &Program) -> BTreeMap<String, String> {
         .find_map(submission_root);
 
     let mut fingerprints = BTreeMap::new();
-    let mut budget = ReadBudget::default();
+    let mut budget = ReadBudget::new(settings);
     if let Some(dir) = build_root {
-        add_compiled_sources(&mut fingerprints, dir, &mut budget);
+        add_compiled_sources(&mut fingerprints, dir, &mut budget, settings);
     }
     if let Some(dir) = &program.cluster_dir {
-        add_compiled_sources(&mut fingerprints, dir, &mut budget);
+        add_compiled_sources(&mut fingerprints, dir, &mut budget, settings);
     }
     fingerprints
 }
@@ -92,13 +92,14 @@ fn add_compiled_sources(
     fingerprints: &mut BTreeMap<String, String>,
     dir: &Path,
     budget: &mut ReadBudget,
+    settings: &Settings,
 ) {
     for path in compiled_sources(dir) {
         if is_build_output(&path) {
             continue;
         }
 
-        if let Some(hash) = short_hash(&path, budget) {
+        if let Some(hash) = short_hash(&path, budget, settings) {
             let name = path.strip_prefix(dir).unwrap_or(&path);
             fingerprints.insert(name.display().to_string(), hash);
         }
@@ -117,14 +118,18 @@ pub(in crate::run) fn add_opened_files(
     let programs = Vec::from_iter(spec.programs.iter().chain(spec.upgrades.values()).cloned());
     let locator = FileLocator {
         sandboxes: SandboxFactory::per_node(&programs, |program| {
-            SandboxFactory::new(&program.to_absolute(cwd), spec.nodes_dir)
+            SandboxFactory::new(
+                &program.to_absolute(cwd, spec.settings),
+                spec.nodes_dir,
+                spec.settings,
+            )
         }),
         project_copy: Path::new(NODES_ROOT).join(PROGRAMS_DIR),
         project: project.and_then(|dir| dir.canonicalize().ok()),
         program_files: &document.program,
     };
 
-    let mut budget = ReadBudget::default();
+    let mut budget = ReadBudget::new(spec.settings);
     for path in world
         .opened_files()
         .iter()
@@ -139,7 +144,8 @@ pub(in crate::run) fn add_opened_files(
             continue;
         };
 
-        let Some(hash) = short_hash(&bytecode_source(file.real_path), &mut budget) else {
+        let Some(hash) = short_hash(&bytecode_source(file.real_path), &mut budget, spec.settings)
+        else {
             continue;
         };
 
@@ -236,8 +242,8 @@ impl FileLocator<'_> {
 }
 
 /// Returns a short hash of a regular file, which is empty if the file cannot be read.
-fn short_hash(path: &Path, budget: &mut ReadBudget) -> Option<String> {
-    match hash_file(path, budget) {
+fn short_hash(path: &Path, budget: &mut ReadBudget, settings: &Settings) -> Option<String> {
+    match hash_file(path, budget, settings) {
         Ok(hash) => Some(hash.to_hex()[..FINGERPRINT_DIGITS].to_owned()),
         Err(_) => path.is_file().then(String::new),
     }
@@ -255,10 +261,10 @@ fn bytecode_source(path: PathBuf) -> PathBuf {
     path
 }
 
-fn describe_file(role: FileRole, path: &Path) -> ProgramFile {
+fn describe_file(role: FileRole, path: &Path, settings: &Settings) -> ProgramFile {
     let hash = path
         .canonicalize()
-        .and_then(|file| hash_file(&file, &mut ReadBudget::default()));
+        .and_then(|file| hash_file(&file, &mut ReadBudget::new(settings), settings));
     ProgramFile {
         role,
         path: path.to_string_lossy().into_owned(),
@@ -268,8 +274,8 @@ fn describe_file(role: FileRole, path: &Path) -> ProgramFile {
 }
 
 /// Returns a hash that identifies this build of Splitbrain.
-pub(super) fn current_exe_hash() -> String {
-    format_hash(binary_hash().ok())
+pub(super) fn current_exe_hash(settings: &Settings) -> String {
+    format_hash(binary_hash(settings).ok())
 }
 
 /// Returns `blake3:<hex>`, or an empty string for a file that cannot be read.

@@ -2,10 +2,11 @@
 
 use std::fs;
 use std::path::Path;
-use std::sync::OnceLock;
 
 use nix::unistd::Uid;
 use results::document::CpuInfo;
+
+use crate::program::Settings;
 
 /// CPU features that libraries and runtimes use to select a code path.
 const CPU_FEATURES: &[&str] = &[
@@ -69,16 +70,12 @@ pub(super) fn cpu_info() -> CpuInfo {
     }
 }
 
-static PRIVILEGES: OnceLock<Vec<String>> = OnceLock::new();
-
 /// Describes the settings that restrict system calls: user, capabilities, seccomp and container.
-pub(crate) fn privileges() -> Vec<String> {
-    PRIVILEGES.get_or_init(read_privileges).clone()
-}
-
-/// Lets a confined worker record the privileges of its parent, which a replay also has.
-pub(crate) fn inherit_privileges(privileges: Vec<String>) {
-    PRIVILEGES.get_or_init(|| privileges);
+pub(crate) fn privileges(settings: &Settings) -> Vec<String> {
+    match &settings.worker {
+        Some(worker) => worker.privileges.clone(),
+        None => read_privileges(),
+    }
 }
 
 fn read_privileges() -> Vec<String> {

@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 
 use results::document::{BuildInfo, EnvironmentDocument};
 
-use crate::program::Program;
 use crate::program::sandbox_policy::recorded_environment;
+use crate::program::{Program, Settings};
 pub(super) use files::add_opened_files;
 
 /// The parts of the environment that depend on how the nodes are run.
@@ -32,16 +32,20 @@ pub struct NodeEnvironment<'a> {
 
 /// Captures the environment of a run in real time.
 #[must_use]
-pub fn capture_real_time(program: &Program, nodes_dir: &Path) -> EnvironmentDocument {
+pub fn capture_real_time(
+    program: &Program,
+    nodes_dir: &Path,
+    settings: &Settings,
+) -> EnvironmentDocument {
     let cpus = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let nodes = NodeEnvironment {
         clock: "real",
         visible_cpus: u32::try_from(cpus).unwrap_or(u32::MAX),
-        variables: &recorded_environment(program),
+        variables: &recorded_environment(program, settings),
         directory: &std::env::current_dir().unwrap_or_default(),
         nodes_dir: Some(nodes_dir),
     };
-    capture(program, nodes)
+    capture(program, nodes, settings)
 }
 
 /// Name and version of the virtual clock. Increase the version whenever the same seed and program
@@ -51,35 +55,39 @@ const VIRTUAL_CLOCK: &str = "vtime/8";
 /// Captures the environment of a run in virtual time. The nodes' directories are omitted, because
 /// their paths are constant.
 #[must_use]
-pub fn capture_virtual_time(program: &Program) -> EnvironmentDocument {
+pub fn capture_virtual_time(program: &Program, settings: &Settings) -> EnvironmentDocument {
     let current_dir = std::env::current_dir().unwrap_or_default();
     let nodes = NodeEnvironment {
         clock: VIRTUAL_CLOCK,
         visible_cpus: vtime::Settings::default().visible_cpus,
-        variables: &recorded_environment(program),
+        variables: &recorded_environment(program, settings),
         directory: &current_dir,
         nodes_dir: None,
     };
-    capture(program, nodes)
+    capture(program, nodes, settings)
 }
 
 /// Captures the environment in which `program` runs on this host, and hashes its files.
 #[must_use]
-pub fn capture(program: &Program, nodes: NodeEnvironment<'_>) -> EnvironmentDocument {
+pub fn capture(
+    program: &Program,
+    nodes: NodeEnvironment<'_>,
+    settings: &Settings,
+) -> EnvironmentDocument {
     EnvironmentDocument {
         schema: EnvironmentDocument::SCHEMA.to_owned(),
         harness: BuildInfo {
             version: env!("CARGO_PKG_VERSION").to_owned(),
-            hash: files::current_exe_hash(),
+            hash: files::current_exe_hash(settings),
         },
         time: nodes.clock.to_owned(),
         kernel: machine::kernel_version(),
         processor: machine::cpu_info(),
         visible_cpus: nodes.visible_cpus,
-        rights: machine::privileges(),
+        rights: machine::privileges(settings),
         directory: nodes.directory.to_string_lossy().into_owned(),
-        program: files::program_files(&program.to_absolute(nodes.directory)),
-        sources: files::compiled_files(&program.to_absolute(nodes.directory)),
+        program: files::program_files(&program.to_absolute(nodes.directory, settings), settings),
+        sources: files::compiled_files(&program.to_absolute(nodes.directory, settings), settings),
         libraries: BTreeMap::new(),
         aliases: BTreeMap::new(),
         parent_dir: None,
@@ -123,7 +131,7 @@ mod tests {
                 directory: dir.path(),
                 nodes_dir: Some(dir.path()),
             };
-            capture(&program, nodes)
+            capture(&program, nodes, &Settings::unsandboxed())
         };
 
         let before = snapshot();

@@ -8,12 +8,13 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use checker::history::{Op, Val};
-use checker::{Budget, History, ModelKind, ProgramModel, Report, Settings, Verdict};
+use checker::{Budget, History, ModelKind, ProgramModel, Report, Verdict};
 use results::quote::escape_and_truncate_end;
 use results::run_dir::{HISTORY_FILE, open_regular_file};
 use results::trace::Trace;
 use workloads::resolve_workload;
 
+use crate::program::Settings;
 use crate::run::recorded_run::RecordedRun;
 
 /// Maximum number of keys to linearize. This limit and the following ones keep report generation
@@ -47,7 +48,7 @@ struct LinearizationPoint {
 /// A model that can linearize a history.
 pub enum Linearizer {
     /// A built-in model.
-    BuiltIn(ModelKind, Settings),
+    BuiltIn(ModelKind, checker::Settings),
     /// A model that a program implements.
     Custom(Box<ProgramModel>),
 }
@@ -56,12 +57,12 @@ impl Linearizer {
     /// Checks a history, and returns a report with its linearization.
     fn check(&self, history: &History) -> Option<Report> {
         match self {
-            Self::BuiltIn(model, settings) => {
-                let settings = Settings {
+            Self::BuiltIn(model, check_settings) => {
+                let check_settings = checker::Settings {
                     with_linearizations: true,
-                    ..*settings
+                    ..*check_settings
                 };
-                let check = |budget: &Budget<'_>| model.check(&settings, history, budget);
+                let check = |budget: &Budget<'_>| model.check(&check_settings, history, budget);
                 Budget::DEFAULT.with_step_limit(MAX_STEPS, check).ok()
             }
             Self::Custom(model) => {
@@ -74,7 +75,9 @@ impl Linearizer {
 
     fn format_states(&self, history: &History, order: &[u32]) -> Vec<String> {
         match self {
-            Self::BuiltIn(model, settings) => model.format_states(settings, history, order),
+            Self::BuiltIn(model, check_settings) => {
+                model.format_states(check_settings, history, order)
+            }
             Self::Custom(model) => model.format_states(history, order),
         }
     }
@@ -82,21 +85,21 @@ impl Linearizer {
 
 /// Annotates the trace of the run in `dir` with a linearization. Returns `None` if the workload
 /// does not guarantee linearizability or its files cannot be read.
-pub(super) fn annotate_run(dir: &Path, trace: &mut Trace) -> Option<()> {
+pub(super) fn annotate_run(dir: &Path, trace: &mut Trace, settings: &Settings) -> Option<()> {
     let recorded = RecordedRun::open(dir).ok()?;
-    let launch_model = recorded.model_launcher();
+    let launcher = recorded.model_launcher(settings);
     let workload = resolve_workload(&recorded.plan.options).ok()?;
 
     if let Some(spec) = workload.custom_model() {
         let history = read_history(dir)?;
-        let model = launch_model(&spec.path).ok()?;
+        let model = launcher.launch(&spec.path).ok()?;
         let linearizer = Linearizer::Custom(Box::new(model));
         annotate(trace, &covered_ops(&history, &spec.functions), &linearizer);
     } else {
         let spec = workload.linearizable_guarantee()?;
         let mut history = read_history(dir)?;
-        let settings = spec.settings(&mut history.values);
-        let linearizer = Linearizer::BuiltIn(spec.guarantee.model, settings);
+        let check_settings = spec.settings(&mut history.values);
+        let linearizer = Linearizer::BuiltIn(spec.guarantee.model, check_settings);
         annotate(trace, &covered_ops(&history, &spec.functions), &linearizer);
     }
     Some(())
@@ -268,13 +271,13 @@ mod tests {
         history.ok("n0", "read", (), 9);
         let history = history.into_history();
         let report = ModelKind::Register
-            .check(&Settings::default(), &history, &Budget::DEFAULT)
+            .check(&checker::Settings::default(), &history, &Budget::DEFAULT)
             .unwrap();
         let mut trace = Trace::default();
         super::super::add_ops(&mut trace, &history, &report.violations);
         trace.anomalies = report.into_check_result("register", &history).anomalies;
 
-        let model = Linearizer::BuiltIn(ModelKind::Register, Settings::default());
+        let model = Linearizer::BuiltIn(ModelKind::Register, checker::Settings::default());
         annotate(&mut trace, &history, &model);
 
         assert!(trace.anomalies[0].summary.contains("op 5 read 9"));
@@ -292,7 +295,7 @@ mod tests {
             history.ok("n1", "read", (), value);
         }
 
-        let model = Linearizer::BuiltIn(ModelKind::Register, Settings::default());
+        let model = Linearizer::BuiltIn(ModelKind::Register, checker::Settings::default());
         let points = linearization_points(&history.into_history(), &model);
 
         let point = |line, position, state: &str| LinearizationPoint {

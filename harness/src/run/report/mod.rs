@@ -16,6 +16,7 @@ use results::run_dir::{REPORT_FILE, RunDirError, has_recording, write_atomically
 use results::trace::{Op, Trace};
 use results::{RunDir, VerdictDocument};
 
+use crate::program::Settings;
 pub use linearization::Linearizer;
 
 /// Number of operations that a history report shows on each side of the first violation.
@@ -30,9 +31,15 @@ const MAX_OPS_PER_ANOMALY: usize = CONTEXT_OPS / 10;
 /// # Errors
 ///
 /// Fails if a run's journal exists but cannot be read.
-pub fn render_html(outcome: &CommandOutcome, links: &LinkBase) -> Result<String, RunDirError> {
+pub fn render_html(
+    outcome: &CommandOutcome,
+    links: &LinkBase,
+    settings: &Settings,
+) -> Result<String, RunDirError> {
     Ok(match &outcome.document {
-        ResultDocument::Run(run) => render::run_page(run, &load_trace(&outcome.dir, run)?),
+        ResultDocument::Run(run) => {
+            render::run_page(run, &load_trace(&outcome.dir, run, settings)?)
+        }
         ResultDocument::Grade(grade) => render::student_grade_page(grade, links),
         ResultDocument::Class(class) => render::class_page(class, links),
         ResultDocument::Campaign(campaign, records) => {
@@ -48,7 +55,7 @@ pub fn render_html(outcome: &CommandOutcome, links: &LinkBase) -> Result<String,
 /// # Errors
 ///
 /// Fails if the journal cannot be read or the report cannot be written.
-pub fn save_html(outcome: &CommandOutcome) -> Result<(), RunDirError> {
+pub fn save_html(outcome: &CommandOutcome, settings: &Settings) -> Result<(), RunDirError> {
     let links = LinkBase::default().with_saved_files(&outcome.dir);
     if let ResultDocument::Grade(grade) = &outcome.document
         && grade.has_hidden_items()
@@ -57,7 +64,7 @@ pub fn save_html(outcome: &CommandOutcome) -> Result<(), RunDirError> {
         write_atomically(&outcome.dir.join(STAFF_REPORT_FILE), page.as_bytes())?;
     }
 
-    let page = render_html(outcome, &links)?;
+    let page = render_html(outcome, &links, settings)?;
     write_atomically(&outcome.dir.join(REPORT_FILE), page.as_bytes())
 }
 
@@ -66,36 +73,54 @@ pub fn save_html(outcome: &CommandOutcome) -> Result<(), RunDirError> {
 /// # Errors
 ///
 /// Fails if a file cannot be read or written.
-pub fn save_grade(dir: &Path, grade: &GradeDocument) -> Result<(), RunDirError> {
+pub fn save_grade(
+    dir: &Path,
+    grade: &GradeDocument,
+    settings: &Settings,
+) -> Result<(), RunDirError> {
     write_grade_file(dir, grade)?;
-    let result = save_failure_reports(grade);
-    save_grade_page(dir, grade).and(result)
+    let result = save_failure_reports(grade, settings);
+    save_grade_page(dir, grade, settings).and(result)
 }
 
 /// Writes the HTML report of a grade, with links to the reports of runs that exist.
-pub(crate) fn save_grade_page(dir: &Path, grade: &GradeDocument) -> Result<(), RunDirError> {
-    save_html(&CommandOutcome {
-        dir: dir.to_owned(),
-        document: ResultDocument::Grade(grade.clone()),
-    })
+pub(crate) fn save_grade_page(
+    dir: &Path,
+    grade: &GradeDocument,
+    settings: &Settings,
+) -> Result<(), RunDirError> {
+    save_html(
+        &CommandOutcome {
+            dir: dir.to_owned(),
+            document: ResultDocument::Grade(grade.clone()),
+        },
+        settings,
+    )
 }
 
 /// Writes the HTML reports of the runs that did not pass. The others are rendered on demand.
-pub(crate) fn save_failure_reports(grade: &GradeDocument) -> Result<(), RunDirError> {
+pub(crate) fn save_failure_reports(
+    grade: &GradeDocument,
+    settings: &Settings,
+) -> Result<(), RunDirError> {
     for run in grade.runs().filter(|run| run.verdict != Verdict::Valid) {
-        save_html(&CommandOutcome::from_run(run))?;
+        save_html(&CommandOutcome::from_run(run), settings)?;
     }
     Ok(())
 }
 
 /// Loads the trace of a run. The trace is empty if there is no journal, because a campaign keeps
 /// only the verdict of a passing run.
-fn load_trace(dir: &Path, run: &VerdictDocument) -> Result<Trace, RunDirError> {
+fn load_trace(
+    dir: &Path,
+    run: &VerdictDocument,
+    settings: &Settings,
+) -> Result<Trace, RunDirError> {
     if !has_recording(dir) {
         return Ok(Trace::default());
     }
     let mut trace = Trace::read(&RunDir::open(dir)?, run)?;
-    linearization::annotate_run(dir, &mut trace);
+    linearization::annotate_run(dir, &mut trace, settings);
     Ok(trace)
 }
 

@@ -28,7 +28,7 @@ use super::clock::select_clock;
 use super::host::Host;
 use crate::driver::virtual_time::Probes;
 use crate::driver::{NodeReport, RunSpec, StopHandle};
-use crate::program::Program;
+use crate::program::{Program, Settings};
 use crate::supervisor::cancellation::Cancellation;
 use crate::supervisor::{ClockMode, NodeLimits};
 
@@ -86,6 +86,7 @@ pub async fn run_transcript(
     dir: &Path,
     clock: ClockMode,
     cancellation: &mut Cancellation,
+    settings: &Settings,
 ) -> Result<TranscriptRun, RunError> {
     let start_time = Instant::now();
     let plan = plan_for(case)?;
@@ -94,10 +95,10 @@ pub async fn run_transcript(
         remove_tree(&dir.join(id))?;
     }
 
-    let spec = spec_for(case, &plan, program, dir, cancellation)?;
+    let spec = spec_for(case, &plan, program, dir, cancellation, settings)?;
     cancellation.start_run(NOMINAL_DURATION_S);
     let selected_clock = select_clock(clock, &plan, spec.scenario)?;
-    let mut host = Host::open(selected_clock, &plan, dir).await?;
+    let mut host = Host::open(selected_clock, &plan, dir, settings).await?;
     let mut cause = None;
     let stop = StopHandle {
         cancellation,
@@ -115,6 +116,7 @@ pub async fn run_transcript(
     let (termination, node) = classify_end(case, end, cause.clone(), &nodes);
     let stderr_tail = nodes[node].stderr_tail.clone();
     let case_outcome = note::CaseOutcome {
+        settings,
         case,
         termination: &termination,
         output: &output,
@@ -183,8 +185,10 @@ fn spec_for<'a>(
     program: &Program,
     dir: &'a Path,
     cancellation: &Cancellation,
+    settings: &'a Settings,
 ) -> Result<RunSpec<'a>, RunError> {
     Ok(RunSpec {
+        settings,
         plan,
         scenario: resolve_scenario(&plan.options)?,
         programs: programs_for(case, plan, program),

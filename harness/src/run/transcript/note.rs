@@ -6,11 +6,13 @@ use engine::OutputBuffer;
 use workloads::suite::transcript::{Case, TranscriptResult};
 
 use super::Termination;
+use crate::program::Settings;
 use crate::program::diagnose::summarize_exit;
 
 /// The state of a case after its program has terminated.
 pub(super) struct CaseOutcome<'a> {
     pub(super) case: &'a Case,
+    pub(super) settings: &'a Settings,
     pub(super) termination: &'a Termination,
     pub(super) output: &'a OutputBuffer,
     pub(super) stderr_tail: &'a [String],
@@ -87,7 +89,7 @@ impl CaseOutcome<'_> {
             Termination::Cancelled(reason) => return Some(reason.to_string()),
             _ => return None,
         };
-        let exit = summarize_exit(*status, self.stderr_tail);
+        let exit = summarize_exit(*status, self.stderr_tail, self.settings);
         let text = format!("the program exited with {}", exit.describe_status());
         match exit.describe_error() {
             Some(error) => Some(format!("{error}; {text}")),

@@ -5,6 +5,7 @@ use std::process::Command;
 use support::{CommandExt, host, require};
 
 use super::*;
+use crate::program::Settings;
 use crate::supervisor::tests::write_script;
 
 const INPUT: &str = r#"{"src":"c0","dest":"n1","body":{"type":"init","msg_id":1}}
@@ -76,7 +77,14 @@ fn run_in(case: &Case, bin: &Path, dir: &Path) -> TranscriptRun {
         None => ClockMode::Real,
     };
     runtime
-        .block_on(run_transcript(case, &program, &out, clock, &mut stop))
+        .block_on(run_transcript(
+            case,
+            &program,
+            &out,
+            clock,
+            &mut stop,
+            &Settings::unsandboxed(),
+        ))
         .unwrap()
 }
 

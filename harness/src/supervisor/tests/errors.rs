@@ -1,6 +1,7 @@
 //! Tests for programs that cannot be started.
 
 use super::*;
+use crate::program::Settings;
 
 /// Tries to start `bin` in `dir`, and returns the error and its hint.
 async fn start_error(dir: &Path, bin: impl Into<PathBuf>) -> (StartError, String) {
@@ -12,6 +13,7 @@ async fn start_error(dir: &Path, bin: impl Into<PathBuf>) -> (StartError, String
         &["n0".into()],
         NodeLimits::default(),
         sender,
+        &Settings::unsandboxed(),
     )
     .unwrap();
     assert!(supervisor.start(0));

@@ -17,6 +17,7 @@ use workloads::event::{ExitStatus, StartError};
 
 use super::*;
 use crate::os::{IS_LINUX, MARKER_ENV_VAR, ProcessInfo};
+use crate::program::Settings;
 
 /// A supervisor of one program, with a temporary directory.
 struct Fixture {
@@ -64,6 +65,7 @@ impl Fixture {
             &ids,
             limits,
             sender,
+            &Settings::unsandboxed(),
         )
         .unwrap();
         Self {

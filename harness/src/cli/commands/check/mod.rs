@@ -14,7 +14,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use checker::history::{History, ValueTable};
-use checker::models::{FailedCas, ModelKind, Settings};
+use checker::models::{FailedCas, ModelKind};
 use checker::report::{Report, UnsupportedOp, to_dot};
 use checker::{Guarantee, Level, Verdict};
 use results::Exit;
@@ -28,6 +28,7 @@ use crate::cli::flags::format::Format;
 use crate::cli::flags::model_name::ModelName;
 use crate::cli::output::{Output, write_file};
 use crate::prepare::custom_model::{MODEL_TIMEOUT, start_model};
+use crate::program::Settings;
 use crate::run::recheck;
 use crate::run::recorded_run::RecordedRun;
 use crate::run::report::{Linearizer, render_history_html};
@@ -41,13 +42,17 @@ use load::{LoadedHistory, Truncation};
 const MAX_OPS_FOR_LEVELS: usize = 50_000;
 
 /// Runs `splitbrain check` on a history file, a store directory or a run directory.
-pub(crate) fn run(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError> {
+pub(crate) fn run(
+    args: &CheckArgs,
+    output: &Output,
+    settings: &Settings,
+) -> Result<Exit, FatalError> {
     let has = |name| args.file.join(name).exists();
     let is_run = has(PLAN_FILE) || has(VERDICT_FILE) || input::find_history(&args.file).is_none();
     if args.model.is_none() && args.file.is_dir() && is_run {
-        check_run(args, output)
+        check_run(args, output, settings)
     } else {
-        check_file(args, output).map_err(|error| suggest_run_dir(error, &args.file))
+        check_file(args, output, settings).map_err(|error| suggest_run_dir(error, &args.file))
     }
 }
 
@@ -69,7 +74,7 @@ fn suggest_run_dir(error: FatalError, file: &Path) -> FatalError {
 }
 
 /// Rechecks a run directory with the checks of its workload.
-fn check_run(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError> {
+fn check_run(args: &CheckArgs, output: &Output, settings: &Settings) -> Result<Exit, FatalError> {
     let recorded = RecordedRun::open(&args.file)?;
     args.validate(Subject::Run)?;
     let Some(verdict) = &recorded.verdict else {
@@ -78,7 +83,7 @@ fn check_run(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError> {
         return Err(bad_data_error(args, message));
     };
 
-    let verdict = recheck(&recorded, verdict)?;
+    let verdict = recheck(&recorded, verdict, settings)?;
     match args.format {
         Format::Human => output.print(&output.render_run_report(&verdict))?,
         Format::Json => output.print(&results::render::run_to_json(&verdict)?)?,
@@ -90,7 +95,7 @@ fn check_run(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError> {
     clippy::disallowed_methods,
     reason = "measures the elapsed time for the report"
 )]
-fn check_file(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError> {
+fn check_file(args: &CheckArgs, output: &Output, settings: &Settings) -> Result<Exit, FatalError> {
     let read_start = Instant::now();
     let limits = CheckLimits::new(args, *output);
     let requested = requested_guarantee(args)?;
@@ -104,7 +109,7 @@ fn check_file(args: &CheckArgs, output: &Output) -> Result<Exit, FatalError> {
 
     let check_start = Instant::now();
     let outcome = if let Some(ModelName::Program(path)) = &args.model {
-        check_custom(args, path, &loaded.history, &limits)
+        check_custom(args, path, &loaded.history, &limits, settings)
     } else {
         let guarantee = match requested {
             Some(guarantee) => guarantee,
@@ -232,6 +237,7 @@ fn check_custom(
     path: &Path,
     history: &History,
     limits: &CheckLimits,
+    settings: &Settings,
 ) -> CheckOutcome {
     let model_name = path.display().to_string();
     let timeout = match limits.timeout {
@@ -239,7 +245,7 @@ fn check_custom(
         None => MODEL_TIMEOUT,
     };
 
-    match start_model(path, timeout) {
+    match start_model(path, timeout, settings) {
         Ok(model) => {
             let report =
                 limits.with_budget(|budget| model.check(history, budget, args.order.is_some()));
@@ -266,23 +272,23 @@ fn check_built_in(
     loaded: &mut LoadedHistory,
     limits: &CheckLimits,
 ) -> Result<CheckOutcome, FatalError> {
-    let mut settings = build_settings(args, guarantee.model, &mut loaded.history.values)?;
+    let mut check_settings = build_settings(args, guarantee.model, &mut loaded.history.values)?;
     let mut report = match loaded.violation.clone() {
         Some(violation) => online::violation_report(violation, &loaded.history),
         None if args.level.len() > 1 => {
-            check_levels(args, guarantee.model, &mut settings, loaded, limits)?
+            check_levels(args, guarantee.model, &mut check_settings, loaded, limits)?
         }
-        None => check_supported_prefix(args, guarantee, &mut settings, loaded, limits)?,
+        None => check_supported_prefix(args, guarantee, &mut check_settings, loaded, limits)?,
     };
 
     let model = guarantee.model;
-    check_other_levels(args, model, &settings, loaded, limits, &mut report);
+    check_other_levels(args, model, &check_settings, loaded, limits, &mut report);
 
     let is_linearized = report.level == Level::Linearizable && !model.is_transactional();
     Ok(CheckOutcome {
         model_name: model.as_str().to_owned(),
         report,
-        linearizer: is_linearized.then_some(Linearizer::BuiltIn(model, settings)),
+        linearizer: is_linearized.then_some(Linearizer::BuiltIn(model, check_settings)),
     })
 }
 
@@ -291,12 +297,18 @@ fn check_built_in(
 fn check_levels(
     args: &CheckArgs,
     model: ModelKind,
-    settings: &mut Settings,
+    check_settings: &mut checker::Settings,
     loaded: &mut LoadedHistory,
     limits: &CheckLimits,
 ) -> Result<Report, FatalError> {
     let mut reports = limits.take_turns(args.levels(), Report::verdict, |level, share| {
-        check_supported_prefix(args, Guarantee { model, level }, settings, loaded, share)
+        check_supported_prefix(
+            args,
+            Guarantee { model, level },
+            check_settings,
+            loaded,
+            share,
+        )
     })?;
 
     reports.sort_by_key(|report| Reverse(report.verdict()));
@@ -310,7 +322,7 @@ fn check_levels(
 fn check_other_levels(
     args: &CheckArgs,
     model: ModelKind,
-    settings: &Settings,
+    check_settings: &checker::Settings,
     loaded: &mut LoadedHistory,
     limits: &CheckLimits,
     report: &mut Report,
@@ -329,7 +341,7 @@ fn check_other_levels(
     if args.all_levels || loaded.history.ops().len() <= MAX_OPS_FOR_LEVELS {
         let guarantee = Guarantee { model, level };
         report.levels = limits.with_budget(|budget| {
-            guarantee.check_other_levels(violation, settings, &loaded.history, budget)
+            guarantee.check_other_levels(violation, check_settings, &loaded.history, budget)
         });
     } else if Guarantee::supported_levels(model).len() > 1 {
         let note = "Pass --all-levels to see which weaker levels hold.";
@@ -350,15 +362,15 @@ fn exit_code(document: &CheckDocument) -> Exit {
 fn check_supported_prefix(
     args: &CheckArgs,
     guarantee: Guarantee,
-    settings: &mut Settings,
+    check_settings: &mut checker::Settings,
     loaded: &mut LoadedHistory,
     limits: &CheckLimits,
 ) -> Result<Report, FatalError> {
     let mut first_error: Option<UnsupportedOp> = None;
     loop {
-        settings.is_complete = loaded.truncation.is_none();
+        check_settings.is_complete = loaded.truncation.is_none();
         let result =
-            limits.with_budget(|budget| guarantee.check(settings, &loaded.history, budget));
+            limits.with_budget(|budget| guarantee.check(check_settings, &loaded.history, budget));
         let unsupported = match result {
             Ok(report) => return Ok(report),
             Err(error) if loaded.is_sorted => return Err(bad_data_error(args, error)),
@@ -385,11 +397,11 @@ fn build_settings(
     args: &CheckArgs,
     model: ModelKind,
     values: &mut ValueTable,
-) -> Result<Settings, FatalError> {
+) -> Result<checker::Settings, FatalError> {
     let text = args.initial.as_deref().unwrap_or("null");
     let initial = serde_json::from_slice(text.as_bytes())
         .map_err(|error| FatalError::usage(format!("--initial {text}: {error}")))?;
-    Ok(Settings {
+    Ok(checker::Settings {
         initial: values.intern(&initial),
         failed_cas: if args.failed_cas_found_another {
             FailedCas::Mismatch
@@ -401,7 +413,7 @@ fn build_settings(
         allows_negative_balances: args.allow_negative,
         decides_all_levels: args.all_levels,
         allowed_anomaly: args.allowed_anomaly(model)?,
-        ..Settings::default()
+        ..checker::Settings::default()
     })
 }
 

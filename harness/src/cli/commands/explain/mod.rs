@@ -9,17 +9,23 @@ use workloads::workload_names;
 
 use crate::cli::output::{Output, Row};
 use crate::cli::{FatalError, names, workload};
+use crate::program::Settings;
 
 /// Runs `splitbrain explain`. With `as_file`, prints the workload's TOML file instead of a
 /// description.
-pub(crate) fn run(name: &str, as_file: bool, output: &Output) -> Result<Exit, FatalError> {
+pub(crate) fn run(
+    name: &str,
+    as_file: bool,
+    output: &Output,
+    settings: &Settings,
+) -> Result<Exit, FatalError> {
     // Some names, such as `g-set`, are both a workload and a model.
     let concept = concepts::explain(name, output);
     let is_workload = workloads::workload_by_name(name).is_ok();
     if as_file {
-        output.print(&workload::from_argument(name)?.text)?;
+        output.print(&workload::from_argument(name, settings)?.text)?;
     } else if is_workload || name.ends_with(".toml") {
-        let workload = workload::from_argument(name)?;
+        let workload = workload::from_argument(name, settings)?;
         workload::print_spec(&workload, output)?;
         if let Some(concept) = concept {
             output.print(&format!(

@@ -20,7 +20,7 @@ use std::{env, io};
 use clap::Args;
 use workloads::Variant;
 
-use crate::program::{Program, program_argv};
+use crate::program::{Program, Settings, program_argv};
 use node::Behavior;
 pub use process::run;
 
@@ -43,8 +43,8 @@ pub struct WrapperConfig {
 
 impl WrapperConfig {
     /// Returns the command that runs `program` as this variant.
-    pub(super) fn wrap(&self, program: &Program) -> io::Result<Program> {
-        let program = program.to_absolute(&env::current_dir()?);
+    pub(super) fn wrap(&self, program: &Program, settings: &Settings) -> io::Result<Program> {
+        let program = program.to_absolute(&env::current_dir()?, settings);
         let mut args = vec![
             "variant".to_owned(),
             format!("--name={}", self.variant.as_str()),

@@ -16,7 +16,7 @@ use super::go_module::GoModule;
 use super::{Download, Manifests, PendingBuild};
 use crate::program::environment::env_var;
 use crate::program::sandbox_policy::cache_dir;
-use crate::program::{Grant, find_in_path};
+use crate::program::{Grant, Settings, find_in_path};
 
 const SCRIPT: &str = include_str!("scripts/go.sh");
 /// The directory in the build cache with an empty file for each import that has been provided.
@@ -56,8 +56,8 @@ impl GoCaches {
     }
 
     /// Returns a value that changes when Go is replaced or the module cache is deleted.
-    fn generation(&self) -> String {
-        let go = find_in_path("go".as_ref(), "/".as_ref())
+    fn generation(&self, settings: &Settings) -> String {
+        let go = find_in_path("go".as_ref(), "/".as_ref(), settings)
             .and_then(|go| go.metadata().ok())
             .map(|file| (file.ino(), file.ctime()));
         let modules = self
@@ -65,7 +65,7 @@ impl GoCaches {
             .metadata()
             .ok()
             .map(|dir| (dir.ino(), dir.created().ok()));
-        let variables = ["GOFLAGS", "GOTOOLCHAIN"].map(env_var);
+        let variables = ["GOFLAGS", "GOTOOLCHAIN"].map(|name| env_var(name, settings));
         format!("{go:?} {modules:?} {variables:?}")
     }
 
@@ -123,7 +123,7 @@ impl PendingBuild<'_> {
         let mut env = self.go_vars.clone();
         // A marker stands for all inputs of a download, so no project can set another's.
         let inputs = (
-            caches.generation(),
+            caches.generation(self.settings),
             &flags,
             &env,
             &module.manifest,

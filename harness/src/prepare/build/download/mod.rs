@@ -25,7 +25,7 @@ use sandbox::lookup;
 use super::{
     BuildCommand, CommandError, CommandFailure, real_time, shell_program, wall_limit_of_command,
 };
-use crate::program::{Grant, Program};
+use crate::program::{Grant, Program, Settings};
 pub(crate) use go::{GoCaches, is_go_variable};
 use manifests::Manifests;
 
@@ -73,6 +73,7 @@ struct Download {
 /// A build whose dependencies are being provided.
 pub(super) struct PendingBuild<'a> {
     program: &'a mut Program,
+    settings: &'a Settings,
     /// The variables with which a scenario configures Go.
     go_vars: Vec<(String, String)>,
     /// The directory with a subdirectory for each download.
@@ -91,6 +92,7 @@ impl<'a> PendingBuild<'a> {
         program.env.splice(..0, certificate_vars());
 
         Self {
+            settings: command.settings,
             program,
             go_vars,
             downloads_dir,
@@ -175,6 +177,7 @@ impl<'a> PendingBuild<'a> {
             ..shell_program(download.script, download.args)
         };
         let command = BuildCommand {
+            settings: self.settings,
             program,
             name: "download",
             logs_dir: &logs,

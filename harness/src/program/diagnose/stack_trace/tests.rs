@@ -1,12 +1,13 @@
 //! Tests that parse the stderr output of crashes in each supported language.
 
 use super::*;
+use crate::program::Settings;
 
 fn parse(stderr: &str) -> String {
     let lines: Vec<String> = stderr.lines().map(str::to_owned).collect();
     let exit = ExitSummary {
         restriction: None,
-        ..summarize_exit(ExitStatus::Code(1), &lines)
+        ..summarize_exit(ExitStatus::Code(1), &lines, &Settings::unsandboxed())
     };
     exit.describe_error().unwrap_or_default()
 }
@@ -178,7 +179,7 @@ fn parses_ruby_rust_and_csharp_errors() {
 fn exit_summary_uses_error_or_last_stderr_line() {
     let summarize = |status, stderr: &[&str]| {
         let lines: Vec<String> = stderr.iter().map(|&line| line.to_owned()).collect();
-        summarize_exit(status, &lines)
+        summarize_exit(status, &lines, &Settings::unsandboxed())
     };
     let failed = ExitStatus::Code(1);
     let unknown = summarize(failed, &["starting", "config is missing", ""]);

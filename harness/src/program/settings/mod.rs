@@ -1,0 +1,102 @@
+//! The settings under which a command finds, builds and starts programs.
+
+mod sources;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
+
+use sandbox::{Layers, View};
+use serde::{Deserialize, Serialize};
+
+use super::Program;
+use super::environment::RecordedVariables;
+use super::sandbox_policy::{SandboxFlags, Trust};
+pub(crate) use sources::{Fact, Sources};
+
+/// The secret from which the tags of a user's runs are computed.
+pub(crate) type SecretKey = [u8; blake3::KEY_LEN];
+
+/// The program of each custom model by path, or the message of its failed build.
+pub(crate) type BuiltModels = BTreeMap<String, Result<Program, String>>;
+
+/// Everything that the programs of a command have in common. A worker receives it whole.
+///
+/// Starting a program requires this value. It has no default, so its creator must decide about the
+/// sandbox: through the flags of a command, or with [`Self::unsandboxed`].
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Settings {
+    pub(super) flags: SandboxFlags,
+    /// The isolation layers in use, or `None` if the sandbox is disabled. A worker does not probe
+    /// for them again, because it could silently select a weaker sandbox on a busy machine.
+    pub(crate) layers: Option<Layers>,
+    /// Directories that programs must not see, such as the output directory.
+    pub(crate) hidden: Vec<PathBuf>,
+    pub(crate) trust: Trust,
+    /// The variables that replace those of this process.
+    variables: Option<RecordedVariables>,
+    /// The files that the user has named.
+    pub(crate) sources: Sources,
+    /// Present in a confined worker.
+    pub(crate) worker: Option<WorkerSettings>,
+    /// A cache of the paths that every program can read, which depend on `variables`.
+    #[serde(skip)]
+    pub(super) base_view: Arc<OnceLock<View>>,
+}
+
+/// The directories of a confined worker, and the facts that it cannot read from the disk.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct WorkerSettings {
+    /// The private directory for temporary files and the working directories of nodes.
+    pub(crate) scratch_dir: PathBuf,
+    /// The private cache of built programs.
+    pub(crate) cache_dir: PathBuf,
+    pub(crate) binary_hash: Option<[u8; blake3::OUT_LEN]>,
+    pub(crate) models: BuiltModels,
+    pub(crate) key: Option<SecretKey>,
+    /// The privileges of the parent, which a replay also has.
+    pub(crate) privileges: Vec<String>,
+}
+
+impl fmt::Debug for Settings {
+    /// Omits the secret key and the variables.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Settings")
+            .field("flags", &self.flags)
+            .finish_non_exhaustive()
+    }
+}
+
+impl Settings {
+    /// Returns settings under which programs have the permissions of this process.
+    #[must_use]
+    pub fn unsandboxed() -> Self {
+        Self::new(SandboxFlags::OFF, None)
+    }
+
+    pub(super) fn new(flags: SandboxFlags, layers: Option<Layers>) -> Self {
+        Self {
+            flags,
+            layers,
+            hidden: Vec::new(),
+            trust: Trust::Own,
+            variables: None,
+            sources: Sources::default(),
+            worker: None,
+            base_view: Arc::default(),
+        }
+    }
+
+    /// Gives programs these variables instead of those of this process. They must come from a
+    /// trusted run, because they select code to load and directories that the sandbox exposes.
+    pub(crate) fn set_variables(&mut self, variables: RecordedVariables) {
+        self.variables = Some(variables);
+        self.base_view = Arc::default();
+    }
+
+    /// Returns the variables of [`Self::set_variables`], if any.
+    pub(crate) fn variables(&self) -> Option<&RecordedVariables> {
+        self.variables.as_ref()
+    }
+}
