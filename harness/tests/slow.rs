@@ -21,6 +21,7 @@ mod docs {
 mod evidence;
 mod faults;
 mod grading;
+mod guesses;
 mod limits;
 mod matrix;
 mod protocol;
