@@ -8,6 +8,7 @@ use workloads::random::Seed;
 use workloads::{Event, RunOptions, Workload};
 
 use crate::prepare::{PrepareError, PrepareErrorKind};
+use crate::program::diagnose::Lack;
 use crate::program::{Program, Settings};
 use crate::run::{RunLocation, RunRequest, run};
 use crate::supervisor::ClockMode;
@@ -79,7 +80,13 @@ impl Prober {
         if document.has_machine_failed() {
             return Err(machine_error(document.summary));
         }
-        if document.is_worth_retrying() {
+        // That must not end the search, because the candidate may be a script that draws plots.
+        let lacks_library = document.nodes.iter().any(|node| {
+            Lack::Library
+                .find_in(&node.stderr_tail.join("\n"))
+                .is_some()
+        });
+        if document.is_worth_retrying() && !lacks_library {
             return Err(PrepareError::new(
                 PrepareErrorKind::MachineOrProgram,
                 document.summary,
