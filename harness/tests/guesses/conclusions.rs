@@ -19,6 +19,15 @@ output = '''
 {"body":{"type":"echo_ok","in_reply_to":2,"echo":"b"}}
 '''"#;
 
+/// A set whose first node is killed right after it has acknowledged an element.
+const KILLED_BEFORE_GOSSIP: &str = "import json, os, sys
+for request in map(json.loads, sys.stdin):
+    kind = request['body']['type']
+    body = dict(type=kind + '_ok', in_reply_to=request['body']['msg_id'], value=[])
+    print(json.dumps(dict(src=request['dest'], dest=request['src'], body=body)), flush=True)
+    if kind == 'add' and request['dest'] == 'n1':
+        os.kill(os.getpid(), 9)";
+
 /// Tests `node.py`, and asserts that the run and its recheck both have `verdict`.
 #[track_caller]
 fn assert_concludes(env: &TestEnv, flags: &str, verdict: &str) -> Value {
@@ -98,4 +107,17 @@ fn read_that_would_block_raises_no_suspicion() {
 
     let run = assert_concludes(&env, "--time real", "invalid");
     assert_eq!(run["stop_reason"], Value::Null);
+}
+
+#[test]
+fn data_that_is_lost_with_a_killed_node_is_no_violation() {
+    let env = require!(TestEnv::with_any_clock());
+    env.write("node.py", KILLED_BEFORE_GOSSIP);
+
+    let flags = "--time real --node-count 2 --time-limit 2 --rate 50 --timeout 60000 --seed 1";
+    let run = env.run_json(&format!("test -w g-set --bin node.py {flags}"));
+
+    assert_eq!(run["verdict"], "unknown", "{run:#}");
+    assert_eq!(run["stop_reason"]["kind"], "host-or-program");
+    assert_eq!(run["cut_short"], true);
 }

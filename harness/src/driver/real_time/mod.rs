@@ -13,6 +13,7 @@ use results::document::StopReason;
 use tokio::sync::mpsc;
 use vtime::SocketCommand;
 use workloads::Event;
+use workloads::scenario::{ExitPolicy, Layout, Role};
 
 use super::executor::{Driver, NodeBackend};
 use super::{NodeReport, RunSpec, StopHandle};
@@ -60,7 +61,7 @@ pub(crate) async fn run(
         )?,
         nodes: vec![NodeState::default(); ids.len()],
         proxy,
-        ids,
+        layout: &spec.plan.layout,
     };
 
     let cpus = std::thread::available_parallelism().map_or(2, |count| count.get().max(2));
@@ -136,7 +137,7 @@ struct ProcessBackend<'a> {
     supervisor: Supervisor,
     nodes: Vec<NodeState>,
     proxy: Proxy,
-    ids: &'a [String],
+    layout: &'a Layout,
 }
 
 impl Driver<'_, ProcessBackend<'_>> {
@@ -204,19 +205,31 @@ impl ProcessBackend<'_> {
     fn stop_reason(&self, event: &NodeEvent) -> Option<StopReason> {
         match &event.kind {
             NodeEventKind::Exited(exit) => {
-                let id = &self.ids[event.node];
+                let id = &self.layout.ids[event.node];
                 let stderr = self.supervisor.stderr_tail(event.node);
                 stop_reason::from_exit_status(id, exit.status)
                     .or_else(|| stop_reason::from_sanitizer(id, exit.status, &stderr))
+                    .or_else(|| self.suspicion(event.node, *exit, &stderr))
             }
             NodeEventKind::StartFailed(error) => stop_reason::from_start_error(error),
             _ => None,
         }
     }
 
+    /// Returns a stop reason if the machine may have ended a process that must keep running. Any
+    /// later response could be wrong only because that process is missing.
+    fn suspicion(&self, node: usize, exit: ProcessExit, stderr: &[String]) -> Option<StopReason> {
+        let process = &self.layout.processes[node];
+        let may_exit = process.role == Role::Task || process.on_exit != ExitPolicy::Fail;
+        if exit.killed_by_harness || may_exit {
+            return None;
+        }
+        stop_reason::from_untraced_exit(&self.layout.ids[node], exit.status, stderr)
+    }
+
     /// Returns a stop reason if a node serves a protocol that the proxy cannot route.
     fn unsupported_transport(&self) -> Option<StopReason> {
-        let id = &self.ids[self.proxy.find_udp_server()?];
+        let id = &self.layout.ids[self.proxy.find_udp_server()?];
         Some(StopReason::HostFailure(format!(
             "{id} listens on UDP, which needs virtual time"
         )))
