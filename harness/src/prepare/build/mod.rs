@@ -84,7 +84,10 @@ impl Builder {
             if matches!(download_error.failure, CommandFailure::Host(_)) {
                 return Err(download_error);
             }
-            error.download_output = Some(download_error.output);
+            // A malformed manifest stops both steps with the same error.
+            if download_error.output.first() != error.output.first() {
+                error.download_output = Some(download_error.output);
+            }
         }
         error.was_offline = self.is_offline;
         Err(error)
