@@ -8,6 +8,7 @@ use std::path::Path;
 
 use engine::plan::Plan;
 use engine::{Engine, HostLimits, Input};
+use harness::program::Settings;
 use harness::program::diagnose::CrashInfo;
 use harness::run::recorded_run::RecordedRun;
 use results::outcome::CommandOutcome;
@@ -130,7 +131,8 @@ fn fuzz_run_dir(sample: &str, file: &str, bytes: &[u8]) -> Option<()> {
     }
 
     let outcome = CommandOutcome::open(dir.path()).ok()?;
-    drop(harness::run::report::save_html(&outcome));
+    let settings = Settings::unsandboxed();
+    drop(harness::run::report::save_html(&outcome, &settings));
     let report = TestReport::from_outcome(&outcome);
     drop(report.to_markdown(1000));
     drop(report.to_annotations());
@@ -138,6 +140,6 @@ fn fuzz_run_dir(sample: &str, file: &str, bytes: &[u8]) -> Option<()> {
 
     let recorded = RecordedRun::open(dir.path()).ok()?;
     let verdict = recorded.verdict.as_ref()?;
-    harness::run::recheck(&recorded, verdict).ok()?;
+    harness::run::recheck(&recorded, verdict, &settings).ok()?;
     Some(())
 }

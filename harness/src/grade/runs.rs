@@ -5,12 +5,14 @@ use std::time::Instant;
 
 use checker::report::{AnomalyKind, Verdict};
 use results::document::{ItemResult, VerdictDocument};
+use workloads::campaign::Timing;
 use workloads::resolve_scenario;
 use workloads::suite::{Item, RunItem};
 
 use super::{Grader, layout, points};
 use crate::prepare::scenario::InstallError;
-use crate::run::{RunError, RunLocation, RunRequest, calibrate, reuse_run, run};
+use crate::program::Program;
+use crate::run::{CalibrationError, RunError, RunLocation, RunRequest, calibrate, reuse_run, run};
 
 /// The shortest time limit for an exploring item that runs in real time instead. Such items are
 /// brief, and on a busy machine they would end before each kind of request was sent.
@@ -31,25 +33,12 @@ impl Grader<'_> {
             return points::unprepared_result(item, &error);
         }
 
-        if self.request.suite.calibrate && self.timing.is_none() {
-            let measurement = calibrate(
-                &program,
-                &run_item.options,
-                self.request.clock,
-                self.stop,
-                self.settings,
-            )
-            .await;
-            let timing = match measurement {
-                Ok(timing) => timing.unwrap_or_default(),
-                Err(error) => return points::suspected_machine_failure(item, error.to_string()),
-            };
-            self.observer.on_calibration(timing);
-            self.timing = Some(timing);
-        }
+        let timing = match self.measure_timing(&program, run_item).await {
+            Ok(timing) => timing,
+            Err(error) => return points::suspected_machine_failure(item, error.to_string()),
+        };
 
         let stops_early = is_all_or_nothing(run_item);
-        let timing = self.timing.unwrap_or_default();
         let mut options = timing.apply(&run_item.options, |_| false);
         options.stop_on_violation |= stops_early;
 
@@ -97,6 +86,23 @@ impl Grader<'_> {
             result.note = warning;
         }
         result
+    }
+
+    /// Returns the timing of the program. It is measured once, if the suite asks for that.
+    async fn measure_timing(
+        &mut self,
+        program: &Program,
+        item: &RunItem,
+    ) -> Result<Timing, CalibrationError> {
+        if self.request.suite.calibrate && self.timing.is_none() {
+            let clock = self.request.clock;
+            let measured =
+                calibrate(program, &item.options, clock, self.stop, self.settings).await?;
+            let timing = measured.unwrap_or_default();
+            self.observer.on_calibration(timing);
+            self.timing = Some(timing);
+        }
+        Ok(self.timing.unwrap_or_default())
     }
 
     /// Executes a run. Falls back to the fair schedule, and sets `warning`, if this machine cannot

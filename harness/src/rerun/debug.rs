@@ -356,17 +356,13 @@ pub(crate) fn debug(
     // The driver cannot poll for signals while a tool waits for its user.
     os::restore_termination_signals();
     let result = executor.block_on(async |stop, settings| {
-        run::run_with_probes(
-            &recorded.plan,
+        let planned = run::PlannedRun {
+            plan: &recorded.plan,
             program,
-            &location,
-            ClockMode::Virtual,
-            &mut |_| {},
-            stop,
-            &mut probes,
-            settings,
-        )
-        .await
+            location: &location,
+            clock: ClockMode::Virtual,
+        };
+        run::run_with_probes(planned, &mut |_| {}, stop, &mut probes, settings).await
     });
 
     let (_, mut session) = probes.debugger.expect("the run keeps its probes");

@@ -80,17 +80,13 @@ impl Rerun {
             progress.on_event(event);
         };
         let (verdict, _) = executor.block_on(async |stop, settings| {
-            run::run_with_probes(
+            let planned = run::PlannedRun {
                 plan,
                 program,
                 location,
                 clock,
-                &mut on_event,
-                stop,
-                probes,
-                settings,
-            )
-            .await
+            };
+            run::run_with_probes(planned, &mut on_event, stop, probes, settings).await
         })?;
         Ok(verdict)
     }
@@ -123,17 +119,13 @@ impl Task for Rerun {
                 is_trial: true,
                 ..Probes::default()
             };
-            run::run_with_probes(
+            let planned = run::PlannedRun {
                 plan,
                 program,
-                &location,
+                location: &location,
                 clock,
-                &mut on_event,
-                stop,
-                probes,
-                settings,
-            )
-            .await
+            };
+            run::run_with_probes(planned, &mut on_event, stop, probes, settings).await
         });
         remove_tree(&dir)?;
 

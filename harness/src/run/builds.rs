@@ -1,5 +1,7 @@
 //! The builds that belong to a run. An exploring run prefers those with a race detector.
 
+use std::collections::BTreeSet;
+
 use engine::plan::Plan;
 use results::document::StopReason;
 use workloads::Scenario;
@@ -23,6 +25,14 @@ pub(super) struct Builds<'a> {
 }
 
 impl<'a> Builds<'a> {
+    /// Returns the reasons why the builds may have another result on another machine.
+    pub(super) fn level_reasons(&self) -> BTreeSet<String> {
+        self.scenario
+            .as_ref()
+            .map(Preparation::level_reasons)
+            .unwrap_or_default()
+    }
+
     /// Runs the builds whose results are not in the cache, and starts the run's wall limit.
     pub(super) async fn run(
         plan: &'a Plan,

@@ -6,7 +6,7 @@ use workloads::event::{Event, NodeEventKind};
 use workloads::random::Seed;
 use workloads::{RunOptions, resolve_scenario};
 
-use super::{RunError, RunLocation, RunRequest, run, run_with_probes};
+use super::{PlannedRun, RunError, RunLocation, RunRequest, run, run_with_probes};
 use crate::driver::virtual_time::Probes;
 use crate::program::{Program, Settings};
 use crate::supervisor::ClockMode;
@@ -130,17 +130,14 @@ pub(crate) async fn profile(
             has_named_leader |= matches!(node.kind, NodeEventKind::Leader);
         }
     };
-    let (verdict, milestones) = run_with_probes(
-        &plan,
+    let planned = PlannedRun {
+        plan: &plan,
         program,
-        &request.location,
-        request.clock,
-        &mut on_event,
-        stop,
-        &mut probes,
-        settings,
-    )
-    .await?;
+        location: &request.location,
+        clock: request.clock,
+    };
+    let (verdict, milestones) =
+        run_with_probes(planned, &mut on_event, stop, &mut probes, settings).await?;
     let duration_s = verdict.stats.virtual_s.unwrap_or_default().max(1.0);
     check_harness(verdict)?;
 

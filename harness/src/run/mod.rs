@@ -193,34 +193,34 @@ pub async fn run_plan(
     settings: &Settings,
 ) -> Result<VerdictDocument, RunError> {
     let mut probes = Probes::default();
-    let (verdict, _milestones) = run_with_probes(
+    let planned = PlannedRun {
         plan,
         program,
         location,
         clock,
-        watcher,
-        stop,
-        &mut probes,
-        settings,
-    )
-    .await?;
+    };
+    let (verdict, _milestones) =
+        run_with_probes(planned, watcher, stop, &mut probes, settings).await?;
     Ok(verdict)
+}
+
+/// A plan, with the program, the directory and the clock for one execution.
+pub(crate) struct PlannedRun<'a> {
+    pub(crate) plan: &'a Plan,
+    pub(crate) program: &'a Program,
+    pub(crate) location: &'a RunLocation,
+    pub(crate) clock: ClockMode,
 }
 
 /// Executes a plan like [`run_plan`], and also returns the times of its key moments.
 pub(crate) fn run_with_probes<'a>(
-    plan: &'a Plan,
-    program: &'a Program,
-    location: &'a RunLocation,
-    clock: ClockMode,
+    planned: PlannedRun<'a>,
     watcher: EventCallback<'a>,
     stop: &'a mut Cancellation,
     probes: &'a mut Probes,
     settings: &'a Settings,
 ) -> BoxFuture<'a, Result<(VerdictDocument, Milestones), RunError>> {
-    Box::pin(execute(
-        plan, program, location, clock, watcher, stop, probes, settings,
-    ))
+    Box::pin(execute(planned, watcher, stop, probes, settings))
 }
 
 /// Returns the duration from which the limits of a run are computed.
@@ -238,29 +238,26 @@ fn nominal_duration_s(plan: &Plan) -> f64 {
     reason = "the verdict contains the wall time"
 )]
 async fn execute(
-    plan: &Plan,
-    program: &Program,
-    location: &RunLocation,
-    clock: ClockMode,
+    PlannedRun {
+        plan,
+        program,
+        location,
+        clock,
+    }: PlannedRun<'_>,
     watcher: EventCallback<'_>,
     stop: &mut Cancellation,
     probes: &mut Probes,
     settings: &Settings,
 ) -> Result<(VerdictDocument, Milestones), RunError> {
     let scenario = resolve_scenario(&plan.options)?;
-    let length_s = nominal_duration_s(plan);
     let start_time = Instant::now();
 
     // Builds come first, because selecting virtual time ties this process to one CPU.
     let builds = Builds::run(plan, scenario, program, clock, stop, settings).await?;
 
-    let build = builds.scenario;
+    let level_reasons = builds.level_reasons();
     let mut cause = builds.stop_reason;
     let selected_clock = select_clock(clock, plan, scenario)?;
-    let level_reasons = build
-        .as_ref()
-        .map(Preparation::level_reasons)
-        .unwrap_or_default();
 
     let (directory, environment) =
         files::create_run_dir(plan, scenario, location, program, &selected_clock, settings)?;
@@ -274,7 +271,7 @@ async fn execute(
         programs: vec![builds.program; plan.layout.ids.len()],
         nodes_dir: &nodes_dir,
         limits: NodeLimits {
-            max_cpu_time: stop.limits.cpu_limit(length_s),
+            max_cpu_time: stop.limits.cpu_limit(nominal_duration_s(plan)),
             ..NodeLimits::default()
         },
         script: None,
@@ -283,7 +280,7 @@ async fn execute(
         setup: Setup::Ready,
     };
 
-    let inputs = match build {
+    let inputs = match builds.scenario {
         Some(build) => install(build, &mut spec, &host)?,
         None => Default::default(),
     };

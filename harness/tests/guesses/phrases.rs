@@ -69,7 +69,7 @@ fn source_that_a_compiler_quotes_excuses_nothing() {
             "splitbrain grade suite.toml --bin ./submission",
             1,
             "undeclared",
-        )
+        );
     };
     assert_fails(&env);
 

@@ -55,6 +55,10 @@ impl Mutant {
 
     /// Grades the mutant and writes the results to `dir`. If `is_quick`, skips items that can no
     /// longer change the outcome. Returns `None` if grading was interrupted.
+    #[expect(
+        clippy::too_many_arguments,
+        reason = "the last three are those of `grade`"
+    )]
     pub async fn check(
         &self,
         baselines: &[Baseline],
