@@ -1,4 +1,4 @@
-"""Checks the output files. Usage: check.py COUNT CORRECT_ID..."""
+"""Checks the output files. Usage: check.py PAYLOADS_DIR CORRECT_ID..."""
 
 import sys
 from pathlib import Path
@@ -6,8 +6,8 @@ from pathlib import Path
 PROCESSES = ["1", "2", "3"]
 
 
-def messages_of(senders, count):
-    return {f"{sender} {number}" for sender in senders for number in range(1, count + 1)}
+def messages_of(senders, payloads_dir):
+    return {f"{sender} {payload}" for sender in senders for payload in (payloads_dir / f"{sender}.txt").read_text().split()}
 
 
 def read_deliveries(process):
@@ -22,14 +22,14 @@ def read_deliveries(process):
 
 
 def main():
-    count = int(sys.argv[1])
+    payloads_dir = Path(sys.argv[1])
     correct = sys.argv[2:]
     deliveries = {process: read_deliveries(process) for process in correct}
 
     for process, delivered in deliveries.items():
-        if invented := delivered - messages_of(PROCESSES, count):
+        if invented := delivered - messages_of(PROCESSES, payloads_dir):
             sys.exit(f"No creation: process {process} delivered {min(invented)!r}.")
-        if missing := messages_of(correct, count) - delivered:
+        if missing := messages_of(correct, payloads_dir) - delivered:
             sys.exit(f"Validity: process {process} never delivered {min(missing)!r}.")
 
     delivered_by_any = set().union(*deliveries.values())

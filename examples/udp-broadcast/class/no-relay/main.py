@@ -8,7 +8,7 @@ from pathlib import Path
 
 RETRY_S = 0.1
 
-own_id, hosts_file, count, output_file = sys.argv[1:]
+own_id, hosts_file, payloads_file, output_file = sys.argv[1:]
 peers = {}
 for line in Path(hosts_file).read_text().splitlines():
     process, host, port = line.split()
@@ -52,8 +52,8 @@ signal.signal(signal.SIGTERM, write_output)
 link = socket.socket(type=socket.SOCK_DGRAM)
 link.bind(peers.pop(own_id))
 
-for number in range(1, int(count) + 1):
-    deliver(f"{own_id} {number}")
+for payload in Path(payloads_file).read_text().split():
+    deliver(f"{own_id} {payload}")
 
 while True:
     receive_until(time.monotonic() + RETRY_S)
