@@ -73,12 +73,12 @@ fn calibration_stretches_the_script() {
 #[test]
 fn check_that_a_script_leaves_out_is_untested() {
     let script = "request = [
-        { to = 'n0', body = { type = 'kv_put', key = 'x', value = 'a', clock = [1, 0] } },
-        { at_s = 1, body = { type = 'kv_get', key = 'x' } },
+        { to = 'n0', body = { type = 'write', key = 'x', value = 'a' } },
+        { at_s = 1, body = { type = 'kv_read', key = 'x' } },
     ]";
-    let options = options("vector-kv", script).unwrap();
+    let options = options("lww-kv", script).unwrap();
 
-    let report = simulate("vector-kv", None, Seed(1), options, &mut |_| {}).expect("a run");
+    let report = simulate("lww-kv", None, Seed(1), options, &mut |_| {}).expect("a run");
 
     let untested: Vec<_> = report
         .checks
@@ -86,7 +86,7 @@ fn check_that_a_script_leaves_out_is_untested() {
         .filter(|check| check.is_untested)
         .map(|check| &check.name)
         .collect();
-    assert_eq!(untested, ["resolve"]);
+    assert_eq!(untested, ["updated", "ties"]);
 }
 
 #[test]

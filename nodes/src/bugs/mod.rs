@@ -124,12 +124,11 @@ pub(crate) enum Bug {
     ResolveKeeps,
     TicksClocks,
     RepeatsSiblings,
-    ResolveReplacesAll,
     // anti-entropy
     DigestOfOrder,
     DigestOfCount,
     AlwaysMatches,
-    CountsReceived,
+    CountsWholeSet,
     OneWaySync,
     DigestOfSum,
     DigestIsList,

@@ -111,8 +111,8 @@ impl AntiEntropy {
             return json!({"match": true, "transferred": 0});
         }
 
-        let transferred = if self.bugs.has(Bug::CountsReceived) {
-            remote.difference(&self.set).count()
+        let transferred = if self.bugs.has(Bug::CountsWholeSet) {
+            remote.union(&self.set).count()
         } else {
             self.set.difference(&remote).count()
         };

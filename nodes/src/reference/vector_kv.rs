@@ -154,7 +154,6 @@ impl Node for VectorKv {
                 // already resolved the conflict.
                 let bugs = match self.bugs.0 {
                     Some(Bug::ResolveKeeps) => InjectedBug(Some(Bug::KeepsDominated)),
-                    Some(Bug::ResolveReplacesAll) => InjectedBug(Some(Bug::LastWriteWins)),
                     _ => self.bugs,
                 };
                 self.insert(ctx, message.parse_body()?, bugs);

@@ -202,7 +202,7 @@ fn generated_vector_clocks_cover_every_ordering() {
     let total: f64 = puts.iter().sum();
     for count in puts {
         let share = count / total;
-        assert!((0.15..0.5).contains(&share), "{puts:?}");
+        assert!((0.15..0.55).contains(&share), "{puts:?}");
     }
     assert!(stat("siblings_max") >= 3.0);
 }

@@ -1,6 +1,6 @@
 //! The `sync` check. A sync must report correctly whether the digests match, list all local
-//! elements, and merge the remote elements. The `transferred` check is separate, because the task
-//! text does not say which elements that field counts.
+//! elements, and merge the remote elements. The `transferred` check accepts three counts,
+//! because the task does not say which elements that field counts.
 
 use checker::canonical_json;
 use checker::formatting::pluralize;
@@ -266,18 +266,27 @@ impl SyncCheck {
         let list = self.local_messages(op);
         let smallest_set = list.as_ref().map_or(&bounds.certain, |list| &list.set);
         let largest_set = list.as_ref().map_or(&bounds.possible, |list| &list.set);
-        let min = smallest_set.difference(&remote).len();
-        let max = largest_set.difference(&remote).len();
-        if (min..=max).contains(&transferred) {
+        let min_sent = smallest_set.difference(&remote).len();
+        let max_sent = largest_set.difference(&remote).len();
+        let min_received = self.tracker.count_sent_once(&op.invocation.node, &remote);
+        let max_received = remote.difference(&bounds.certain).len();
+        let readings = [
+            min_sent..=max_sent,
+            min_received..=max_received,
+            min_sent + min_received..=max_sent + max_received,
+        ];
+        if readings.iter().any(|counts| counts.contains(&transferred)) {
             return None;
         }
 
-        let expected = format_range(min, max);
         let summary = format!(
             "Wrong transfer count: {} returned transferred {transferred} for a sync with {}, \
-             expected {expected} (the number of its own elements that the other side was missing).",
+             expected {} (the elements that the other side was missing), {} (those that it was \
+             missing itself) or their sum.",
             op.invocation.node,
             self.tracker.interner.format_set(&remote),
+            format_range(min_sent, max_sent),
+            format_range(min_received, max_received),
         );
         Some(Anomaly::new(AnomalyKind::WrongTransferred, summary).with_op(op))
     }

@@ -171,6 +171,18 @@ impl SetTracker {
         bounds
     }
 
+    /// Returns the number of `elements` that only one request can have brought to `node`.
+    pub(super) fn count_sent_once(&self, node: &str, elements: &BitSet) -> u64 {
+        let request_count = |id: &usize| -> u32 {
+            self.nodes
+                .iter()
+                .filter(|(name, _)| self.nodes_communicate || *name == node)
+                .filter_map(|(_, sets)| sets.request_counts.get(id))
+                .sum()
+        };
+        elements.iter().filter(|id| request_count(id) == 1).count() as u64
+    }
+
     /// Returns the elements that `node` first received in a sync.
     pub(super) fn synced_elements(&self, node: &str) -> BitSet {
         match self.nodes.get(node) {

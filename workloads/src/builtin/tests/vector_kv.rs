@@ -1,4 +1,4 @@
-//! Tests the `siblings` and `resolve` monitors of the `vector-kv` workload.
+//! Tests the `siblings` monitor of the `vector-kv` workload.
 
 use checker::report::AnomalyKind::*;
 
@@ -6,7 +6,6 @@ use super::script::Outcome::{self, Fail, Pass, Unknown};
 use super::script::{assert_anomaly, assert_outcomes, play};
 
 const SIBLINGS: &str = "vector-kv/siblings";
-const RESOLVE: &str = "vector-kv/resolve";
 
 /// A key that only the clients of n0 use, and a key that all clients share.
 const KEYS: [&str; 2] = ["n0-x", "x"];
@@ -224,26 +223,6 @@ fn resolve_ends_a_conflict_until_the_next_concurrent_put() {
 }
 
 #[test]
-fn only_the_resolve_check_reports_a_concurrent_value_that_a_resolve_removed() {
-    let lost = Fail(LostSibling);
-    for key in KEYS {
-        let prefix = format!("{}; n0 kv_resolve@{key} {CAROL} -> {{}}", conflict(key));
-        assert_gets(
-            RESOLVE,
-            &prefix,
-            key,
-            &[(&[BOB, CAROL], Pass), (&[CAROL], lost), (&[BOB], Pass)],
-        );
-        assert_gets(
-            SIBLINGS,
-            &prefix,
-            key,
-            &[(&[BOB, CAROL], Pass), (&[CAROL], Pass), (&[BOB], lost)],
-        );
-    }
-}
-
-#[test]
 fn wrong_get_cites_the_write_that_it_contradicts() {
     for (siblings, kind) in [
         ("", LostSibling),
@@ -276,13 +255,6 @@ fn anomalies_after_a_resolve_cite_it() {
          *n0 kv_get@x -> [{BOB}, {BOTH}]"
     );
     assert_anomaly(SIBLINGS, &kept_too_much, Unresolved, &["n0"]);
-
-    let kept_too_little = format!(
-        "*n0 kv_put@x {BOB} -> {{status='written'}};
-         *n0 kv_resolve@x {CAROL} -> {{}};
-         *n0 kv_get@x -> [{CAROL}]"
-    );
-    assert_anomaly(RESOLVE, &kept_too_little, LostSibling, &["n0"]);
 }
 
 #[test]
@@ -316,8 +288,5 @@ fn too_many_possible_orders_are_unknown() {
 #[test]
 fn run_without_successful_writes_is_unknown() {
     let timeouts = format!("n0 kv_put@x {ALICE} -> timeout; n0 kv_resolve@x {BOTH} -> timeout");
-    for name in [SIBLINGS, RESOLVE] {
-        assert_outcomes(name, "", &[("", Unknown), (&timeouts, Unknown)]);
-    }
-    assert_outcomes(RESOLVE, "", &[(&conflict("x"), Unknown)]);
+    assert_outcomes(SIBLINGS, "", &[("", Unknown), (&timeouts, Unknown)]);
 }

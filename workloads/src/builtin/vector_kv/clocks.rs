@@ -85,28 +85,6 @@ impl ClockGenerator {
         self.raise_own_entry(key, round_up_to_even(clock), random)
     }
 
-    /// Returns a clock that dominates one sibling of a client's private key and is concurrent with
-    /// the others. It picks the sibling that is greatest in the entry that this client owns, so
-    /// each of the others is greater in some other entry.
-    pub(super) fn dominate_one(
-        &self,
-        key: &mut KeyState,
-        random: &mut RandomStream,
-    ) -> Option<VectorClock> {
-        let own_index = self.own_index();
-        let mut clock = key
-            .stored
-            .iter()
-            .max_by_key(|clock| clock.0.get(own_index))?
-            .clone();
-
-        // Exceed every attempted write, so that the clock is not stale even after a timeout.
-        let upper_bound = key.upper_bound.as_ref()?;
-        let own_entry = clock.0.get_mut(own_index)?;
-        *own_entry = *upper_bound.0.get(own_index)?;
-        Some(self.raise_own_entry(key, clock, random))
-    }
-
     /// Returns a clock that `base` dominates, or `None` if there is no smaller unused number for
     /// the client's own entry.
     fn dominated_by(

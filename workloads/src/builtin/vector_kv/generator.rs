@@ -12,7 +12,6 @@ use serde_json::{Value, json};
 use super::clocks::ClockGenerator;
 use super::keys::{KeySpace, KeyState, is_shared};
 use super::requests::{expected_status, get_op, parse_get_response, parse_put_response, write_op};
-use super::siblings::RESOLVE_CHECK;
 use super::wire::{Sibling, is_rejection_code};
 use crate::builtin::op_fields::key_str;
 use crate::client::generator::{
@@ -30,8 +29,6 @@ pub(super) struct VectorKvGenerator {
     keys: KeySpace,
     /// The keys of a script, each with the clocks of its writes.
     scripted_clocks: BTreeMap<String, Vec<VectorClock>>,
-    /// Whether some resolves dominate only one of the siblings.
-    has_partial_resolves: bool,
     key_states: BTreeMap<String, KeyState>,
     slots: Vec<ClientState>,
     values: ValueGenerator,
@@ -68,7 +65,6 @@ impl VectorKvGenerator {
             clients,
             keys: KeySpace::new(clients, nodes),
             scripted_clocks: BTreeMap::new(),
-            has_partial_resolves: setup.options.is_check_enabled(RESOLVE_CHECK),
             key_states: BTreeMap::new(),
             slots: (0..clients).map(|_| ClientState::default()).collect(),
             values: ValueGenerator::new(clients),
@@ -85,7 +81,8 @@ impl VectorKvGenerator {
         let share = random.below(100);
         let keys = match share {
             0..50 => KeySpace::private(process.slot),
-            50..75 if process.nodes_communicate => KeySpace::shared(),
+            // Nodes that have been silent so far may replicate later.
+            50..75 if self.nodes > 1 => KeySpace::shared(),
             _ => self.keys.node_local(process.node),
         };
         random.choose(&keys).cloned().unwrap_or_default()
@@ -118,18 +115,9 @@ impl VectorKvGenerator {
     ) -> GeneratedOp {
         let clocks = self.clock_generator(slot);
         let state = self.key_states.entry(key.to_owned()).or_default();
-        let is_final = random.is_none();
         let random = random.unwrap_or(&mut self.final_random);
-        // A partial resolve dominates only one sibling. It simulates a concurrent put that arrives
-        // between the client's get and its resolve.
-        let is_partial = self.has_partial_resolves && !is_final && random.random_ratio(1, 2);
-        let partial_clock = if is_partial {
-            clocks.dominate_one(state, random)
-        } else {
-            None
-        };
-
-        let clock = partial_clock.unwrap_or_else(|| clocks.dominate_all(state, random));
+        // The task does not say what becomes of a sibling that a resolve does not dominate.
+        let clock = clocks.dominate_all(state, random);
         state.record_attempt(&clock);
         let value = self.values.next_string(slot, key);
         write_op("kv_resolve", "kv_resolve_ok", key, &value, &clock)

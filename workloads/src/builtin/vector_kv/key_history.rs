@@ -22,11 +22,6 @@ const MAX_LISTED_SIBLING_COUNT: u64 = 20;
 #[derive(Debug, Default)]
 pub(super) struct KeyHistory {
     pub(super) register: MvRegister,
-    /// The index of the last write, if it is a resolve.
-    pub(super) last_resolve: Option<u64>,
-    pub(super) has_anomaly: bool,
-    /// Whether the first anomaly was a sibling that a resolve removed. Later ones follow from it.
-    pub(super) has_lossy_resolve: bool,
     /// The operation index and value of each write, keyed by its unique clock.
     written: BTreeMap<VectorClock, (u64, Value)>,
     /// The clocks that may still be in transit between nodes, with their operation indices.
@@ -61,7 +56,6 @@ impl KeyHistory {
 
     pub(super) fn start_write(&mut self, op: &Invocation, sibling: &Sibling) {
         let clock = sibling.clock.clone();
-        self.last_resolve = (op.f == "kv_resolve").then_some(op.index);
         self.written
             .insert(clock.clone(), (op.index, sibling.value.clone()));
 

@@ -17,10 +17,7 @@ use crate::monitor::MonitorFactory;
 /// The monitors of this workload, by the names that workload files use.
 pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
     ("vector-kv/siblings", |setup| {
-        Box::new(siblings::SiblingsCheck::new(setup, false))
-    }),
-    ("vector-kv/resolve", |setup| {
-        Box::new(siblings::SiblingsCheck::new(setup, true))
+        Box::new(siblings::SiblingsCheck::new(setup))
     }),
     ("vector-kv/convergence", |setup| {
         Box::new(convergence::ConvergenceCheck::new(setup.final_read_nodes()))

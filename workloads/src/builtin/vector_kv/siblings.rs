@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use checker::formatting::pluralize;
 use checker::history::{Invocation, Operation};
 use checker::models::{MvRequest, MvResponse, VectorClock};
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
+use checker::report::{AnomalyCollector, CheckResult, Evidence};
 
 use super::anomalies;
 use super::key_history::{ConfirmedState, KeyHistory};
@@ -17,9 +17,6 @@ use crate::builtin::op_fields::op_key;
 use crate::client::generator::RunSetup;
 use crate::monitor::Monitor;
 
-/// The name of the check that a resolve keeps the siblings that its clock does not dominate. It is
-/// separate because the task text also allows a resolve to replace all siblings.
-pub(super) const RESOLVE_CHECK: &str = "resolve";
 /// The in-transit clocks of a key are pruned whenever their number is a multiple of this.
 const PRUNE_INTERVAL: usize = 256;
 
@@ -28,9 +25,6 @@ const PRUNE_INTERVAL: usize = 256;
 /// reached the node.
 #[derive(Debug, Default)]
 pub(super) struct SiblingsCheck {
-    /// Whether this is the `resolve` check, which reports exactly the keys with a lossy resolve.
-    is_resolve_check: bool,
-    has_resolve_check: bool,
     nodes: Vec<String>,
     keys: BTreeMap<String, KeyHistory>,
     /// For each process, the node's confirmed state when its pending operation was invoked.
@@ -39,9 +33,6 @@ pub(super) struct SiblingsCheck {
     relations: RelationCounts,
     max_siblings: usize,
     gets: u64,
-    resolves: u64,
-    /// The number of resolves that did not dominate every value which their node was known to have.
-    partial_resolves: u64,
 }
 
 /// Counts of puts by the relation of their clock to the stored clocks.
@@ -54,40 +45,14 @@ struct RelationCounts {
 }
 
 impl SiblingsCheck {
-    pub(super) fn new(setup: &RunSetup<'_>, is_resolve_check: bool) -> Self {
+    pub(super) fn new(setup: &RunSetup<'_>) -> Self {
         Self {
-            is_resolve_check,
-            has_resolve_check: setup.options.is_check_enabled(RESOLVE_CHECK),
             nodes: setup.final_read_nodes().to_vec(),
             ..Self::default()
         }
     }
 
-    fn report(&mut self, op: &Operation, mut anomaly: Anomaly) {
-        let key = key_history(&mut self.keys, &op.invocation);
-        let is_first = !key.has_anomaly;
-        key.has_anomaly = true;
-
-        // Blame a resolve for a lost sibling, unless the resolve wrote that sibling itself.
-        if self.has_resolve_check
-            && is_first
-            && anomaly.kind == AnomalyKind::LostSibling
-            && let Some(resolve) = key.last_resolve
-            && !anomaly.ops.contains(&resolve)
-        {
-            key.has_lossy_resolve = true;
-            anomaly.summary +=
-                &format!(" The last write was the kv_resolve of op {}.", resolve + 1);
-            anomaly.ops.push(resolve);
-        }
-
-        let belongs_to_this_check = key.has_lossy_resolve == self.is_resolve_check;
-        if belongs_to_this_check {
-            self.anomalies.push(anomaly);
-        }
-    }
-
-    fn on_resolve(&mut self, op: &Operation, sibling: &Sibling, before: &ConfirmedState) {
+    fn on_resolve(&mut self, op: &Operation, sibling: &Sibling) {
         let key = key_history(&mut self.keys, &op.invocation);
         if !op.is_ok() {
             key.on_write_error(op, sibling);
@@ -101,12 +66,6 @@ impl SiblingsCheck {
         }
         key.confirm(op, index, &sibling.clock);
         key.record_resolve(op, &sibling.clock);
-
-        self.resolves += 1;
-        let dominates_all = before.clocks().all(|old| sibling.clock.dominates(old));
-        if !dominates_all {
-            self.partial_resolves += 1;
-        }
     }
 
     fn on_put(&mut self, op: &Operation, sibling: &Sibling, before: &ConfirmedState) {
@@ -130,7 +89,7 @@ impl SiblingsCheck {
         if let Err(possible) = result {
             let reason = anomalies::describe_relation(&before.stored, &sibling.clock);
             let anomaly = anomalies::wrong_status(op, sibling, &status, &possible, &reason);
-            self.report(op, anomaly);
+            self.anomalies.push(anomaly);
         }
     }
 
@@ -146,7 +105,7 @@ impl SiblingsCheck {
         self.max_siblings = self.max_siblings.max(siblings.len());
         if let Some(anomaly) = key.check_siblings(op, &siblings, before) {
             key.register.on_fail(index);
-            self.report(op, anomaly);
+            self.anomalies.push(anomaly);
             return;
         }
 
@@ -166,7 +125,7 @@ impl SiblingsCheck {
         let response = MvResponse::Siblings(ops.clone());
         if let Err(possible) = key.register.on_ok(index, &response) {
             let anomaly = anomalies::not_linearizable(op, &siblings, &ops, &possible);
-            self.report(op, anomaly);
+            self.anomalies.push(anomaly);
         }
     }
 }
@@ -200,11 +159,7 @@ impl RelationCounts {
 
 impl Monitor for SiblingsCheck {
     fn name(&self) -> &'static str {
-        if self.is_resolve_check {
-            RESOLVE_CHECK
-        } else {
-            "siblings"
-        }
+        "siblings"
     }
 
     fn on_invoke(&mut self, op: &Invocation) {
@@ -229,7 +184,7 @@ impl Monitor for SiblingsCheck {
             .expect("every operation is invoked before it completes");
         let f = &op.invocation.f;
         match Sibling::from_value(&op.invocation.value) {
-            Some(sibling) if f == "kv_resolve" => self.on_resolve(op, &sibling, &before),
+            Some(sibling) if f == "kv_resolve" => self.on_resolve(op, &sibling),
             Some(sibling) if f != "kv_get" => self.on_put(op, &sibling, &before),
             _ => self.on_get(op, &before),
         }
@@ -241,15 +196,6 @@ impl Monitor for SiblingsCheck {
 
     fn finish(&mut self) -> CheckResult {
         let anomalies = std::mem::take(&mut self.anomalies);
-        if self.is_resolve_check {
-            let pass_summary = format!(
-                "No kv_resolve removed a concurrent value ({} of {} met one).",
-                self.partial_resolves, self.resolves
-            );
-            let evidence = Evidence::new(self.resolves, "resolve").ok_or("no kv_resolve succeeded");
-            return anomalies.into_result(self.name(), &pass_summary, evidence);
-        }
-
         let undecided = self
             .keys
             .values()
