@@ -7,6 +7,7 @@
 //!
 //! - `upload`, `related_files`, `archive`, `export`, `stage`, `nesting`: list the files, and copy
 //!   or unpack them within limits.
+//! - `roles`: turns one program per role into one directory per node.
 //! - `language`, `project`, `entry_point`, `pattern`: classify the files and choose the one to run.
 //! - `candidates`, `project_file`: the programs of a project with several, and its own choice.
 //! - `recipe`, `python`: the build command and the command line for each language.
@@ -41,6 +42,7 @@ mod python;
 mod race_detector;
 mod recipe;
 mod related_files;
+mod roles;
 pub mod scenario;
 mod stage;
 #[cfg(test)]

@@ -8,6 +8,7 @@ use sandbox::lookup;
 use super::is_archive;
 use super::language::{Language, has_extension};
 use super::project::{Project, is_part_of_maelstrom, java_package, java_public_class, read_source};
+use super::roles::role_of;
 use crate::os::dir_entries;
 
 /// Maximum number of folders that are stepped into.
@@ -42,7 +43,9 @@ pub(super) fn step_into(mut dir: PathBuf, expected_dirs: &[String]) -> PathBuf {
         let Some(inner) = only_subdirectory(&dir) else {
             break;
         };
-        let is_expected = expected_dirs.iter().any(|name| inner.ends_with(name));
+        let is_expected = expected_dirs
+            .iter()
+            .any(|name| inner.ends_with(name) || inner.file_name() == Some(role_of(name).as_ref()));
         if is_expected || is_package(&inner) || is_part_of_maelstrom(&inner) {
             break;
         }

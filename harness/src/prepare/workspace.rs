@@ -20,6 +20,7 @@ use super::options::BuildOptions;
 use super::project::Project;
 use super::project_file::ProjectFile;
 use super::recipe::{BuildStep, OUTPUT_DIR, Recipe, SCRATCH_DIR, output_dir};
+use super::roles::expand_roles;
 use super::stage::Stager;
 use super::upload::{MAX_BYTES, MAX_ENTRIES, Upload, walk};
 use crate::program::diagnose::stop_reason;
@@ -418,6 +419,7 @@ fn copy_uploads(
 
     stager.finish()?;
     match_java_file_name(&root)?;
+    expand_roles(&root, expected_dirs)?;
     Ok(root)
 }
 

@@ -1,7 +1,8 @@
 //! The subject of a single `grade`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+use results::document::GradeDocument;
 use serde::{Deserialize, Serialize};
 use workloads::suite::Suite;
 
@@ -57,6 +58,22 @@ impl Subject for GivenProgram {
         // Other commands wait for the cache until the workspace is dropped.
         prepared.workspace = None;
         Ok(prepared)
+    }
+
+    /// Names the user's directory in place of its copy.
+    fn finish(
+        &self,
+        _: &Path,
+        mut grade: GradeDocument,
+        prepared: Option<Prepared>,
+        _: &Settings,
+    ) -> GradeDocument {
+        if let Self::Submission { path, .. } = self
+            && prepared.is_some_and(|prepared| prepared.request.program.is_none())
+        {
+            grade.bin = vec![path.display().to_string()];
+        }
+        grade
     }
 }
 

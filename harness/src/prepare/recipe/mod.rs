@@ -16,6 +16,7 @@ use crate::program::sandbox_policy::submission_root;
 use crate::program::{Grant, HEAD_BYTES, Program, Settings, find_in_path, program_argv, read_head};
 use interpreted::{RUN_PYTHON_MODULE, interpreter, npm_step, python_module, python_step};
 use java::{java_command, java_step};
+pub(super) use native::GO_MODULE_SCRIPT;
 use native::{c_step, go_step, rust_step};
 
 /// The directory for build output, below the project's root. Each program has a subdirectory,

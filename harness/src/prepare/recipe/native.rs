@@ -18,7 +18,12 @@ const MAX_HEADER_DIRS: usize = 50;
 /// can refuse those programs.
 const RACE_FLAGS: &str = "-g -fsanitize=thread -Werror=tsan";
 
-const GO_SCRIPT: &str = include_str!("scripts/go.sh");
+const GO_SCRIPT: &str = concat!(
+    include_str!("scripts/go_module.sh"),
+    include_str!("scripts/go.sh")
+);
+/// The start of [`GO_SCRIPT`], for the `go build` commands of scenarios.
+pub(in crate::prepare) const GO_MODULE_SCRIPT: &str = include_str!("scripts/go_module.sh");
 const CARGO_SCRIPT: &str = include_str!("scripts/cargo.sh");
 const RUSTC_SCRIPT: &str = r#"rustc --edition 2021 -O -g --crate-name node -o "$OUT/node" "$1""#;
 const C_SCRIPT: &str = include_str!("scripts/c.sh");

@@ -20,10 +20,12 @@ use super::steps::{Step, StepKind, assign_seeds, find_steps};
 use super::{NOMINAL_DURATION_S, Root, staging};
 use crate::prepare::build::{
     BuildCommand, Builder, CacheEntry, CommandError, CommandFailure, Dependencies, find_excuse,
+    shell_program,
 };
 use crate::prepare::copy_project;
-use crate::program::Program;
+use crate::prepare::recipe::GO_MODULE_SCRIPT;
 use crate::program::sandbox_policy::builds_offline;
+use crate::program::{Grant, Program};
 use crate::supervisor::ClockMode;
 use crate::supervisor::cancellation::Cancellation;
 
@@ -174,6 +176,9 @@ async fn run_steps(
         };
 
         let execution = async {
+            if step.kind == StepKind::GoBuild && programs.settings.trust.is_graded() {
+                builder.run(go_setup(&command), None).await?;
+            }
             let Some(seed) = step.seed else {
                 return builder.run(command, Some(&dependencies)).await;
             };
@@ -192,6 +197,21 @@ async fn run_steps(
         })?;
     }
     Ok(())
+}
+
+/// Returns the command that prepares a submission for `go_build`, as the recipe of Go does.
+fn go_setup<'a>(go_build: &BuildCommand<'a>) -> BuildCommand<'a> {
+    let script = GO_MODULE_SCRIPT;
+    let program = Program {
+        dir: go_build.program.dir.clone(),
+        folder: go_build.program.folder.clone(),
+        grants: Vec::from_iter(go_build.program.folder.clone().map(Grant::Write)),
+        ..shell_program(script, Vec::new())
+    };
+    BuildCommand {
+        program,
+        ..*go_build
+    }
 }
 
 impl BuildError {

@@ -1,11 +1,4 @@
 # Builds $OUT/node from the package or the files in the arguments.
-test -f go.mod || go mod init node 2>&-
-
-# Go before 1.21 rejects the patch versions and `toolchain` lines that later versions write.
-if grep -Eq '^(go [0-9]+\.[0-9]+\.|toolchain )' go.mod && ! go list -m >"$OUT/module" 2>&1; then
-    sed -i.old -E 's,^(go [0-9]+\.[0-9]+)\..*,\1,; \,^toolchain ,d' go.mod
-fi
-
 test -d vendor && mode=vendor || mode=mod
 if test -n "$HAS_WORKSPACE" && go list -m >"$OUT/module" 2>&1; then
     mode=readonly
