@@ -41,6 +41,7 @@
 
 mod after_exec;
 mod api;
+mod blocked_syscall;
 mod debug;
 mod disk;
 mod dispatch;
