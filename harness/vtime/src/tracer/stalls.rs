@@ -226,6 +226,8 @@ impl World {
     fn on_blocked_in_kernel(&mut self, id: ThreadId) {
         let node = self.node_index(id);
         let call = match BlockedSyscall::read(self.thread(id).tid) {
+            // Like a disk wait, this takes no virtual time. The run's wall limit still applies.
+            Some(call) if call.waits_for_host() => return,
             Some(call) => call.to_string(),
             None => "the kernel".to_owned(),
         };
