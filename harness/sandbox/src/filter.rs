@@ -18,6 +18,8 @@ use crate::{Layers, Policy};
 const X32_SYSCALL_BIT: u32 = 0x4000_0000;
 /// The bits of a socket's `type` argument that are not flags.
 const SOCK_TYPE_MASK: u64 = 0xf;
+/// `FS_IOC_SETFLAGS`, `FS_IOC_FSSETXATTR` and `FIDEDUPERANGE`.
+const FILE_CHANGING_IOCTLS: [u32; 3] = [0x4008_6602, 0x401c_5820, 0xc018_9436];
 
 /// A system call that is denied if all conditions hold.
 struct DenyRule {
@@ -128,6 +130,11 @@ pub(crate) fn build_filters(
         programs.push(compile(attribute_rules(policy), libc::EOPNOTSUPP)?);
     }
 
+    // A tracer refuses these itself, and reports that.
+    if !policy.is_traced {
+        programs.push(compile(shared_file_rules(), libc::EINVAL)?);
+    }
+
     let sockets = socket_rules(policy, layers);
     if !sockets.is_empty() {
         programs.push(compile(sockets, libc::EAFNOSUPPORT)?);
@@ -188,6 +195,19 @@ fn attribute_rules(policy: &Policy) -> Vec<DenyRule> {
         for &bit in &bits {
             rules.push(DenyRule::new(syscall.id().into()).if_flag(mode_index, bit.cast_signed()));
         }
+    }
+    rules
+}
+
+/// Denies the requests that need only a descriptor for reading, but affect other users of the file.
+/// A lease, for example, blocks their `open`.
+fn shared_file_rules() -> Vec<DenyRule> {
+    let mut rules = vec![DenyRule::new(libc::SYS_fanotify_init)];
+    for command in [libc::F_SETLEASE, libc::F_NOTIFY] {
+        rules.push(DenyRule::new(libc::SYS_fcntl).if_arg(1, Eq, command));
+    }
+    for request in FILE_CHANGING_IOCTLS {
+        rules.push(DenyRule::new(libc::SYS_ioctl).if_arg(1, Eq, request.cast_signed()));
     }
     rules
 }
