@@ -8,8 +8,10 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Grant {
     /// A path that the user wrote on the command line, in a suite or in a scenario. The program can
-    /// read it. If it is a file, the program can also read the files next to it.
+    /// read it. Unless it is graded, it can also read the files next to a named file.
     Named(PathBuf),
+    /// A file of the program itself, which needs the modules next to it.
+    Code(PathBuf),
     /// A directory that the harness provides for reading.
     Read(PathBuf),
     /// A directory that the harness provides for writing.
@@ -34,7 +36,7 @@ impl Grant {
     #[must_use]
     pub fn path(&self) -> &Path {
         match self {
-            Self::Named(path) | Self::Read(path) | Self::Write(path) => path,
+            Self::Named(path) | Self::Code(path) | Self::Read(path) | Self::Write(path) => path,
         }
     }
 }

@@ -127,14 +127,21 @@ impl Program {
     /// Returns `grants`, and those that the user's words make. The paths must be absolute.
     #[must_use]
     pub fn all_grants(&self) -> Vec<Grant> {
-        let mut grants = self.grants.clone();
+        let mut named = Vec::new();
         if self.bin.is_absolute() {
-            grants.push(Grant::Named(self.bin.clone()));
+            named.push(Grant::Named(self.bin.clone()));
         }
         for arg in &self.args {
-            grants.extend(Grant::from_user_word(arg));
+            named.extend(Grant::from_user_word(arg));
         }
-        grants
+
+        // Without a project, any word may name the code, as in `python3 node.py`.
+        if self.folder.is_none() && self.has_bin() {
+            for grant in &mut named {
+                *grant = Grant::Code(grant.path().to_owned());
+            }
+        }
+        [self.grants.clone(), named].concat()
     }
 
     /// Returns the directories that the harness provides for reading, such as copies of a project.

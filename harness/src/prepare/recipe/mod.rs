@@ -61,7 +61,7 @@ impl Recipe {
             entry: path.to_owned(),
             build: None,
             program: Program {
-                grants: vec![Grant::Named(path.to_owned())],
+                grants: vec![Grant::Code(path.to_owned())],
                 ..interpreter(language, &text, &[path.display().to_string()], settings)
             },
         }

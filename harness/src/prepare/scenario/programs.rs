@@ -259,6 +259,7 @@ impl<'a> Programs<'a> {
         let mut program = Program {
             source: None,
             cluster_dir: None,
+            grants: self.given.all_grants(),
             ..self.given.clone()
         };
         let placeholder = self.expand(process, &["-".into()], &table.env, shipped);

@@ -63,7 +63,7 @@ impl Fingerprint {
             self.add_project(project);
         }
         for grant in program.all_grants() {
-            if let Grant::Named(path) = grant {
+            if let Grant::Named(path) | Grant::Code(path) = grant {
                 self.add_with_folder(&path);
             }
         }

@@ -41,6 +41,10 @@ const LOCATION_VARS: &[&str] = &[
 const MODULE_VARS: [&str; 4] = ["CLASSPATH", "NODE_PATH", "PYTHONPATH", "RUBYLIB"];
 /// Those of `LOCATION_VARS` that give the same executable another runtime.
 const RUNTIME_VARS: [&str; 4] = ["GOROOT", "JAVA_HOME", "LD_LIBRARY_PATH", "PYTHONHOME"];
+/// The endings of further variables by which runtimes find code, also among those of `--env`.
+const SEARCH_PATH_SUFFIXES: [&str; 7] = [
+    "PATH", "PERL5LIB", "PERLLIB", "_HOME", "_GEMFILE", "_PRELOAD", "USERBASE",
+];
 /// The other variables that programs inherit.
 const CONFIG_VARS: &[&str] = &[
     "BUNDLE_GEMFILE",
@@ -278,10 +282,35 @@ pub(crate) fn program_environment(program: &Program, home: &Path, settings: &Set
         path.push(":");
         path.push(dir);
     }
+    if program.private_dir.is_some() {
+        remove_relative_paths(&mut vars);
+    }
     for (name, value) in &program.env {
         vars.insert(name.clone(), value.into());
     }
     vars
+}
+
+/// Removes the relative entries of all search paths, which would lead a judge into the submission.
+/// An empty entry is relative too.
+fn remove_relative_paths(vars: &mut EnvVars) {
+    vars.retain(|name, value| {
+        let is_search_path = LOCATION_VARS.contains(&name.as_str())
+            || SEARCH_PATH_SUFFIXES
+                .iter()
+                .any(|suffix| name.ends_with(suffix));
+        if !is_search_path {
+            return true;
+        }
+
+        let keeps_default_gems = name == "GEM_PATH" && value.as_encoded_bytes().ends_with(b":");
+        let dirs = env::split_paths(value).filter(|dir| dir.is_absolute());
+        *value = env::join_paths(dirs).unwrap_or_default();
+        if keeps_default_gems && !value.is_empty() {
+            value.push(":");
+        }
+        !value.is_empty()
+    });
 }
 
 /// Returns the environment to store with a run. The values of `--env` variables are redacted,

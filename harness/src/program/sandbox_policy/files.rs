@@ -110,7 +110,7 @@ pub(super) fn add_program(view: &mut View, program: &Program, settings: &Setting
                 add_node_packages(view, dir);
             }
             Grant::Write(dir) => view.set_access(Access::Write, [dir]),
-            Grant::Named(_) => {}
+            Grant::Named(_) | Grant::Code(_) => {}
         }
     }
 
@@ -118,15 +118,28 @@ pub(super) fn add_program(view: &mut View, program: &Program, settings: &Setting
     let mut own_dirs = program.provided_dirs();
     own_dirs.retain(|dir| !is_shared(dir));
     for grant in &grants {
-        let Grant::Named(path) = grant else { continue };
+        let (Grant::Named(path) | Grant::Code(path)) = grant else {
+            continue;
+        };
         if let Some(dir) = own_dirs.iter().find(|dir| path.starts_with(dir)) {
             add_folder(view, submission_root(dir).unwrap_or(dir));
         } else if let Some(root) = submission_root(path) {
             add_folder(view, root);
+        } else if is_teachers_file(grant, settings) {
+            view.set_access(Access::Read, [path]);
+            add_interpreter(view, path);
         } else {
             add_named_path(view, path, settings);
         }
     }
+}
+
+/// Returns whether `grant` names a file that may lie next to a solution or a hidden test.
+fn is_teachers_file(grant: &Grant, settings: &Settings) -> bool {
+    let Grant::Named(path) = grant else {
+        return false;
+    };
+    settings.trust.is_graded() && lookup::is_file(path) && !is_in_search_path(path, settings)
 }
 
 /// Exposes a path that the user named, with the files next to it.
