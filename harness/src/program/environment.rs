@@ -47,7 +47,7 @@ pub(crate) fn env_var(name: &str, settings: &Settings) -> Option<OsString> {
     }
 
     if name == "PATH" {
-        SEARCH_PATH.clone()
+        settings.search_path.clone().or_else(|| SEARCH_PATH.clone())
     } else {
         env::var_os(name)
     }

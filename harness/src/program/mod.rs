@@ -33,6 +33,7 @@ use sandbox::lookup;
 pub(crate) use executable::is_executable_format;
 pub(crate) use file_head::{HEAD_BYTES, read_head};
 pub use grant::{DerivedArgs, Grant};
+pub(crate) use preflight::check_tool;
 pub use settings::Settings;
 pub(crate) use shebang::{Shebang, shebang_interpreters};
 

@@ -12,6 +12,7 @@ use workloads::event::StartError;
 
 use super::executable::{is_executable_format, suggest_shebang};
 use super::file_head::{HEAD_BYTES, read_head};
+use super::shims::is_broken_shim;
 use super::{Program, Shebang, is_executable_file};
 use crate::os::dir_entries;
 use crate::program::Settings;
@@ -26,6 +27,7 @@ impl Program {
             return Err(StartError::NotInPath { name });
         }
 
+        check_tool(&file)?;
         match fs::metadata(&file) {
             Err(error) => Err(diagnose_metadata_error(file, &error)),
             Ok(metadata) if metadata.is_dir() => Err(StartError::IsDirectory { file }),
@@ -33,6 +35,19 @@ impl Program {
             Ok(_) => check_format(&file, settings),
         }
     }
+}
+
+/// Checks that programs get the same tool from `file` as the user's shell does.
+pub(crate) fn check_tool(file: &Path) -> Result<(), StartError> {
+    if is_broken_shim(file) {
+        let reason = format!(
+            "the shim {} selects no installed version here. Run it to see why, or put the \
+             directory of a real runtime first in PATH",
+            file.display()
+        );
+        return Err(StartError::HostSetup { reason });
+    }
+    Ok(())
 }
 
 fn diagnose_metadata_error(file: PathBuf, error: &io::Error) -> StartError {
@@ -114,6 +129,8 @@ fn check_format(file: &Path, settings: &Settings) -> Result<(), StartError> {
     match shebang.missing_interpreter(settings).map(str::to_owned) {
         Some(interpreter) => Err(StartError::MissingInterpreter { file, interpreter }),
         None if shebang.has_crlf => Err(StartError::CrlfLineEndings { file }),
-        None => Ok(()),
+        None => shebang
+            .locate(settings)
+            .map_or(Ok(()), |interpreter| check_tool(&interpreter)),
     }
 }

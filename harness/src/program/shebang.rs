@@ -54,7 +54,7 @@ impl<'a> Shebang<'a> {
     }
 
     /// Returns the path of the interpreter, unless `env` would not find it.
-    fn locate(&self, settings: &Settings) -> Option<PathBuf> {
+    pub(super) fn locate(&self, settings: &Settings) -> Option<PathBuf> {
         match self.env {
             Some(_) => find_in_path(Path::new(self.command), Path::new("/"), settings),
             None => Some(self.command.into()),

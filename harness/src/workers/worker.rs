@@ -14,6 +14,7 @@ use crate::os;
 use crate::os::deadline;
 use crate::os::terminal::Stream;
 use crate::program::Settings;
+use crate::program::environment::env_var;
 use crate::program::sandbox_policy::prepare_process;
 use crate::supervisor::cancellation::RunLimits;
 
@@ -29,10 +30,12 @@ pub(super) struct Job<T> {
 
 impl<T> Job<T> {
     pub(super) fn new(task: T, limits: RunLimits, settings: &Settings) -> Self {
+        let mut settings = settings.clone();
+        settings.search_path = env_var("PATH", &settings);
         Self {
             task,
             limits,
-            settings: settings.clone(),
+            settings,
             given_seed: results::seed::cli_arg(),
         }
     }

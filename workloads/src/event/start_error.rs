@@ -77,6 +77,12 @@ pub enum StartError {
         /// The requested path.
         file: PathBuf,
     },
+    /// A tool or a directory of the host is set up in a way that no program could use.
+    #[error("{reason}")]
+    HostSetup {
+        /// The cause and the remedy.
+        reason: String,
+    },
     /// The host could not provide a process, a pipe or a sandbox. The program is not at fault.
     #[error("this machine could not start a process: {reason}")]
     HostFailure {
@@ -133,6 +139,7 @@ impl StartError {
             }
             Self::DirectoryOutside
             | Self::ExitedImmediately { .. }
+            | Self::HostSetup { .. }
             | Self::HostFailure { .. }
             | Self::Other { .. } => None,
         }

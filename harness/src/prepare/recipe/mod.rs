@@ -13,7 +13,9 @@ use super::error::{PrepareError, PrepareErrorKind};
 use super::language::Language;
 use super::project::{Project, SourceFile};
 use crate::program::sandbox_policy::submission_root;
-use crate::program::{Grant, HEAD_BYTES, Program, Settings, find_in_path, program_argv, read_head};
+use crate::program::{
+    Grant, HEAD_BYTES, Program, Settings, check_tool, find_in_path, program_argv, read_head,
+};
 use interpreted::{RUN_PYTHON_MODULE, interpreter, npm_step, python_module, python_step};
 use java::{java_command, java_step};
 pub(super) use native::GO_MODULE_SCRIPT;
@@ -147,8 +149,10 @@ impl Recipe {
 
     /// Checks that `tool` is in `PATH`.
     fn check_tool(&self, tool: &Path, settings: &Settings) -> Result<(), PrepareError> {
-        if find_in_path(tool, Path::new("/"), settings).is_some() {
-            return Ok(());
+        if let Some(file) = find_in_path(tool, Path::new("/"), settings) {
+            return check_tool(&file).map_err(|error| {
+                PrepareError::new(PrepareErrorKind::MachineFailed, error.to_string())
+            });
         }
 
         let message = format!(

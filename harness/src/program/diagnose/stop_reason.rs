@@ -55,7 +55,8 @@ pub(crate) fn from_untraced_exit(
 pub(crate) fn from_missing_library(status: ExitStatus, stderr: &[String]) -> Option<StopReason> {
     let error = find_fatal_lack(Lack::Library, status, stderr)?;
     Some(StopReason::HostOrProgram(format!(
-        "a library is missing: {error}. Install it, or list it in the project's dependencies"
+        "a library is missing: {error}. Install it, or list it in the project's dependencies. If \
+         it is installed, pass its directory to --sandbox-read"
     )))
 }
 
@@ -74,8 +75,13 @@ fn find_fatal_lack(lack: Lack, status: ExitStatus, stderr: &[String]) -> Option<
 /// Returns a `HostFailure` reason if the host, and not the program, caused this start error.
 pub(crate) fn from_start_error(error: &StartError) -> Option<StopReason> {
     let advice = "Check `ulimit -a` and the available memory, then try again";
-    matches!(error, StartError::HostFailure { .. })
-        .then(|| StopReason::HostFailure(format!("{error}. {advice}")))
+    match error {
+        StartError::HostFailure { .. } => {
+            Some(StopReason::HostFailure(format!("{error}. {advice}")))
+        }
+        StartError::HostSetup { reason } => Some(StopReason::HostFailure(reason.clone())),
+        _ => None,
+    }
 }
 
 /// Returns a `HostFailure` reason if the file system that contains `dir` is out of space or

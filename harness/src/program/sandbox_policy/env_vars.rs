@@ -207,6 +207,12 @@ pub(super) fn runtime_dirs(settings: &Settings) -> impl Iterator<Item = PathBuf>
     dirs.into_iter().filter(|dir| dir.is_absolute())
 }
 
+/// Returns the prefix of `pip install --user`.
+pub(super) fn python_user_base(settings: &Settings) -> Option<PathBuf> {
+    let base = PathBuf::from(inherited_vars(settings).remove("PYTHONUSERBASE")?);
+    base.is_absolute().then_some(base)
+}
+
 /// Returns the absolute paths in which runtimes look for the user's modules.
 pub(super) fn module_dirs(settings: &Settings) -> Vec<PathBuf> {
     let mut dirs = Vec::new();

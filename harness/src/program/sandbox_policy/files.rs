@@ -11,8 +11,8 @@ use results::run_dir::remove_tree;
 use results::untrusted::UntrustedDir;
 use sandbox::{Access, View, lookup};
 
-use super::Trust;
-use super::env_vars::runtime_dirs;
+use super::env_vars::{python_user_base, runtime_dirs};
+use super::{Trust, python};
 use crate::os::dir_entries;
 use crate::program::environment::env_var;
 use crate::program::files::private_paths;
@@ -44,6 +44,7 @@ fn build_base_view(settings: &Settings) -> View {
     for dir in env::split_paths(&path).filter(|dir| dir.is_absolute() && !is_shared(dir)) {
         if let Some(root) = installation_root(&dir) {
             view.set_access(Access::Read, [root]);
+            add_python_parts(&mut view, root, settings);
         }
         view.set_access(Access::Read, [dir]);
     }
@@ -57,11 +58,35 @@ fn build_base_view(settings: &Settings) -> View {
         Access::Read,
         runtime_dirs(settings).filter(|dir| !is_shared(dir)),
     );
+    if let Some(base) = python_user_base(settings) {
+        add_python_parts(&mut view, &base, settings);
+    }
     // A virtual environment links to its interpreter, but the links of a project grant nothing.
     let uv_interpreters = env::home_dir().map(|home| home.join(".local/share/uv/python"));
     view.set_access(Access::Read, uv_interpreters);
     view.set_access(Access::Read, lookup::current_exe());
     view
+}
+
+/// Exposes what the user's Python at `prefix` loads from elsewhere. An editable install of the
+/// course itself stays hidden, because it would include the solution.
+fn add_python_parts(view: &mut View, prefix: &Path, settings: &Settings) {
+    for interpreter in python::base_interpreters(prefix) {
+        add_interpreter(view, &interpreter);
+    }
+
+    let mut course_paths = settings.sources.read_files();
+    course_paths.push(".".into());
+    for path in python::editable_paths(prefix) {
+        let real = real_path(&path);
+        let holds_course = course_paths
+            .iter()
+            .any(|own| real_path(own).starts_with(&real));
+        if !holds_course && !is_shared(&path) {
+            view.set_access(Access::Read, [&path]);
+            view.set_access(Access::Hidden, private_paths(&path));
+        }
+    }
 }
 
 /// Extension of the empty marker file next to the copy of a submission. Commands such as `replay`

@@ -9,6 +9,7 @@ mod env_vars;
 mod factory;
 mod files;
 mod grading;
+mod python;
 mod shadow_memory;
 mod worker;
 

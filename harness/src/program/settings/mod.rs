@@ -3,6 +3,7 @@
 mod sources;
 
 use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::fmt;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
@@ -36,6 +37,8 @@ pub struct Settings {
     pub(crate) trust: Trust,
     /// The variables that replace those of this process.
     variables: Option<RecordedVariables>,
+    /// The `PATH` of the parent with its shims resolved, which saves a worker that work.
+    pub(crate) search_path: Option<OsString>,
     /// The files that the user has named.
     pub(crate) sources: Sources,
     /// Present in a confined worker.
@@ -82,6 +85,7 @@ impl Settings {
             hidden: Vec::new(),
             trust: Trust::Own,
             variables: None,
+            search_path: None,
             sources: Sources::default(),
             worker: None,
             base_view: Arc::default(),

@@ -1,11 +1,20 @@
-//! Bypasses the shims of pyenv and its relatives. A shim is a shell script that selects a runtime
-//! at every start, which takes several times as long as starting that runtime.
+//! Bypasses the shims of version managers, such as pyenv, asdf and mise.
+//!
+//! A shim selects a runtime by the user's directory, home and variables. In a sandbox it would fail
+//! or select another one, and it takes several times as long as starting that runtime.
+//!
+//! The simple files of pyenv and its relatives are read here. `query` asks any other shim.
+
+mod query;
 
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
+use super::is_executable_file;
+use super::sandbox_policy::is_system_path;
 use crate::os::dir_entries;
+use query::{RUNTIMES, locate_runtime};
 
 /// The name of each version manager, and the file in which a project selects its version.
 const MANAGERS: [(&str, &str); 3] = [
@@ -16,21 +25,49 @@ const MANAGERS: [(&str, &str); 3] = [
 
 /// Returns `path` with the runtimes that a shell in `cwd` would select inserted before their shims.
 pub(super) fn resolve_shims(path: &OsStr, cwd: &Path) -> OsString {
+    let given_dirs: Vec<PathBuf> = env::split_paths(path).collect();
     let mut dirs = Vec::new();
-    for dir in env::split_paths(path) {
-        if let Some(runtime_dir) = selected_runtime(&dir, cwd) {
-            dirs.push(runtime_dir);
+    for dir in &given_dirs {
+        if dir.is_absolute() && dir.ends_with("shims") {
+            dirs.extend(selected_runtime(dir, cwd));
+            let mut queried = query_shims(dir, &dirs, cwd);
+            // A project can select any directory, which must not become readable that way.
+            let root = dir.parent().unwrap_or(dir);
+            queried.retain(|found| {
+                found.starts_with(root) || given_dirs.contains(found) || is_system_path(found)
+            });
+            // A directory such as `/usr/bin` also has other runtimes than the one that led to it.
+            queried.sort_by_key(|found| !found.starts_with(root));
+            dirs.extend(queried);
         }
-        dirs.push(dir);
+        dirs.push(dir.clone());
     }
     env::join_paths(dirs).unwrap_or_else(|_| path.to_owned())
 }
 
+/// Returns the directories of the runtimes in `shims` that none of the `earlier` directories has.
+fn query_shims(shims: &Path, earlier: &[PathBuf], cwd: &Path) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    for (name, script) in RUNTIMES {
+        let has_runtime = |dir: &PathBuf| is_executable_file(&dir.join(name));
+        if has_runtime(&shims.to_owned()) && !earlier.iter().any(has_runtime) {
+            found.extend(locate_runtime(&shims.join(name), script, cwd));
+        }
+    }
+    found.dedup();
+    found
+}
+
+/// Returns whether a command that was found in the resolved `PATH` is the shim of a runtime. That
+/// shim has then failed in the user's directory.
+pub(super) fn is_broken_shim(file: &Path) -> bool {
+    RUNTIMES
+        .iter()
+        .any(|(name, _)| file.ends_with(Path::new("shims").join(name)))
+}
+
 /// Returns the `bin` directory that a directory of `shims` stands for.
 fn selected_runtime(shims: &Path, cwd: &Path) -> Option<PathBuf> {
-    if !shims.ends_with("shims") {
-        return None;
-    }
     let root = shims.parent()?;
     let selection = read_selection(root, cwd)?;
     let version = selection.trim().split([':', ' ', '\r', '\n']).next()?;
