@@ -2,7 +2,7 @@
 //!
 //! A startup check (`start`) comes first, and nothing else runs if it fails. Transcripts follow,
 //! because they are quick and the most basic, and then `runs`. `points` converts results
-//! to points and has no side effects.
+//! to points and has no side effects. `control` keeps a broken runtime from becoming a score.
 //!
 //! If a project has a program for each item, `item_programs` prepares them beforehand, with the
 //! help of `finder` and `probe`. `layout` knows which files a submission must have.
@@ -12,6 +12,7 @@
 //! - [`mutation`]: mutation testing of suites.
 
 pub(crate) mod class;
+mod control;
 mod finder;
 mod item_programs;
 pub(crate) mod layout;
@@ -38,7 +39,7 @@ use workloads::random::Seed;
 use workloads::suite::transcript::Case;
 use workloads::suite::{Item, ItemKind, Suite};
 
-use crate::prepare::{BuildOptions, prepare_program};
+use crate::prepare::{BuildOptions, PrepareError, Runtime, prepare_program};
 use crate::program::{Program, Settings, program_argv};
 use crate::run::RunRequest;
 use crate::run::transcript::{Termination, run_transcript};
@@ -153,10 +154,14 @@ pub async fn grade(
     }
 
     let mut items = Vec::new();
-    for (item, result) in suite.items.iter().zip(grader.results) {
+    for (item, result) in suite.items.iter().zip(std::mem::take(&mut grader.results)) {
         items.push(match (result, &failed_start) {
             (Some(result), _) => result,
-            (None, Some(start)) => points::start_failure_result(item, start),
+            (None, Some(start)) => {
+                grader
+                    .confirm(item, points::start_failure_result(item, start))
+                    .await
+            }
             (None, None) => points::unknown_result(item, "not run".to_owned()),
         });
     }
@@ -214,6 +219,10 @@ struct Grader<'a> {
     observer: &'a mut dyn GradeObserver,
     stop: &'a mut Cancellation,
     interrupted: bool,
+    /// Whether the program of all items has passed the startup check.
+    has_started: bool,
+    /// The result of each control so far.
+    controls: Vec<(Runtime, Result<(), PrepareError>)>,
     /// The programs that hit an infinite loop in an earlier run.
     looping_programs: Vec<Program>,
     /// The runs so far, which a later item may reuse.
@@ -237,6 +246,8 @@ impl<'a> Grader<'a> {
             observer,
             stop,
             interrupted: false,
+            has_started: false,
+            controls: Vec::new(),
             looping_programs: Vec::new(),
             finished_runs: Vec::new(),
             timing: None,
@@ -257,6 +268,7 @@ impl<'a> Grader<'a> {
 
         self.observer.on_item_start(item);
         let result = run(self).await;
+        let result = self.confirm(item, result).await;
         self.observer.on_step_finish(Some(&result));
         result
     }

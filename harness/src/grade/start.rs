@@ -52,6 +52,7 @@ impl Grader<'_> {
         // Ignore an error here. The items hit the same error and report it.
         let document = result.ok()?;
         self.interrupted = document.is_interrupted();
+        self.has_started = is_ready;
         let all_send_init = items.iter().all(sends_init);
         let passed = is_ready || (was_spawned && !all_send_init);
         if passed || document.verdict != Verdict::Invalid {

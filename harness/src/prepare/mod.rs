@@ -13,6 +13,7 @@
 //! - `recipe`, `python`: the build command and the command line for each language.
 //! - `workspace`, `options`, `failure`: a staged copy, its builds, and why they fail.
 //! - `build`: runs build commands, and caches their results.
+//! - `control`: tries a known-good program before a submission is blamed.
 //! - `race_detector`: the second build that an exploring run uses.
 //! - `links`: refuses paths that lead out of a submission.
 //! - `copy`: makes the exact copies in which the programs of a scenario work.
@@ -25,6 +26,7 @@
 mod archive;
 pub(crate) mod build;
 mod candidates;
+mod control;
 mod copy;
 pub(crate) mod custom_model;
 mod entry_point;
@@ -59,6 +61,7 @@ use crate::program::sandbox_policy::{is_shared, submission_root};
 use crate::program::{Program, Settings, join_entry, split_entry};
 pub use archive::is_archive;
 pub use candidates::Candidates;
+pub(crate) use control::Runtime;
 pub(crate) use copy::{copy_project, copy_tree};
 pub use error::{PrepareError, PrepareErrorKind};
 pub(crate) use export::Export;

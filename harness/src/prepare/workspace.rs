@@ -11,6 +11,7 @@ use sandbox::lookup;
 
 use super::build::{BuildCommand, Builder, CacheEntry, Dependencies, shell_program};
 use super::candidates::Candidates;
+use super::control::{Runtime, confirm_build_error};
 use super::entry_point;
 use super::error::{PrepareError, PrepareErrorKind};
 use super::failure::{classify_failure, machine_error};
@@ -251,8 +252,13 @@ impl Workspace {
         };
         let mut shell = self.shell(command, Vec::new());
         shell.grants = options.grants();
-        self.run_build(shell, Some(&Dependencies::Declared), options)
+        let Err(error) = self
+            .run_build(shell, Some(&Dependencies::Declared), options)
             .await
+        else {
+            return Ok(());
+        };
+        Err(confirm_build_error(error, Runtime::of_project(&self.root), &self.settings).await)
     }
 
     /// Compiles a program of this workspace, unless that is unnecessary or already done.
@@ -261,6 +267,22 @@ impl Workspace {
     ///
     /// Fails if a tool is missing or the compiler fails.
     pub async fn build(
+        &self,
+        recipe: &Recipe,
+        options: &BuildOptions,
+    ) -> Result<Program, PrepareError> {
+        match self.build_without_control(recipe, options).await {
+            Ok(program) => Ok(program),
+            Err(error) => {
+                let language = Language::from_extension(&recipe.entry);
+                let runtimes = Vec::from_iter(language.and_then(Runtime::from_language));
+                Err(confirm_build_error(error, runtimes, &self.settings).await)
+            }
+        }
+    }
+
+    /// Like [`Self::build`], but assumes that the toolchain works.
+    pub(super) async fn build_without_control(
         &self,
         recipe: &Recipe,
         options: &BuildOptions,

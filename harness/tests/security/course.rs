@@ -98,7 +98,10 @@ impl Course {
         course.write("../home/.profile", "");
         course.install_binaries();
 
-        let doctor = course.splitbrain("doctor").stdout;
+        let doctor = course
+            .command("PATH= ../bin/splitbrain doctor")
+            .capture()
+            .stdout;
         let expected = match level {
             Level::Full => "full (not isolated",
             Level::Partial => "partial (not isolated: file-metadata",
@@ -195,6 +198,7 @@ impl Course {
             .stdin(Stdio::null())
             .env_clear()
             .env("PATH", path)
+            .env("SPLITBRAIN_SANDBOX", "partial")
             .env("HOME", self.path("../home"));
         command
     }

@@ -17,7 +17,11 @@ fn sandboxed_env() -> Result<TestEnv, Skip> {
     let env = TestEnv::with_tools(&["cc"])?;
     host::full_sandbox()?;
 
-    env.assert_prints("splitbrain doctor", 0, "full (not isolated");
+    env.assert_prints(
+        "env PATH= $(command -v splitbrain) doctor",
+        0,
+        "full (not isolated",
+    );
     env.assert_succeeds("cc -o container $FIXTURES/container.c");
     Ok(env)
 }

@@ -89,7 +89,8 @@ fn build_container(program: &Program) -> Result<String, Skip> {
 /// Runs `splitbrain doctor` under the `wrapper` command and asserts that its output contains all
 /// `parts`.
 fn assert_doctor_prints(wrapper: &[&str], parts: &[&str]) {
-    let argv = [wrapper, &[binary(), "doctor"]].concat();
+    // Without toolchains, there are no controls to wait for.
+    let argv = [wrapper, &["env", "PATH=", binary(), "doctor"]].concat();
     let stdout = splitbrain_via(&argv).env("COLUMNS", "100").capture().stdout;
     let words: Vec<&str> = stdout.split_whitespace().collect();
     let output = words.join(" ");

@@ -9,6 +9,11 @@ use crate::cli::FatalError;
 use crate::cli::output::{Output, Row};
 use crate::os;
 use crate::os::ProcessInfo;
+use crate::prepare::Runtime;
+use crate::program::sandbox_policy::Trust;
+use crate::supervisor::ClockMode;
+use crate::supervisor::cancellation::RunLimits;
+use crate::workers::{Executor, LimitFlags};
 
 /// Language runtimes that node programs often need, as (command, Debian package).
 const INTERPRETERS: &[(&str, &str)] = &[
@@ -16,6 +21,10 @@ const INTERPRETERS: &[(&str, &str)] = &[
     ("node", "nodejs"),
     ("go", "golang-go"),
     ("ruby", "ruby"),
+    ("javac", "default-jdk"),
+    ("rustc", "rustc"),
+    ("cc", "gcc"),
+    ("c++", "g++"),
 ];
 
 /// The estimated number of file descriptors that the harness needs for itself.
@@ -31,8 +40,19 @@ pub(crate) fn run(output: &Output) -> Result<Exit, FatalError> {
     rows.extend(probe_sandbox());
     rows.extend(probe_orphan_cleanup());
     rows.push(row("open files", &probe_open_file_limit()));
+
+    let mut settings = LimitFlags::defaults()?.init_sandbox(&[])?;
+    settings.trust = Trust::Graded;
+    let mut executor = Executor::new(RunLimits::default(), None, *output, &settings)?;
     for (program, package) in INTERPRETERS {
         rows.push(probe_interpreter(program, package));
+        let runtime = Runtime::from_command(program).expect("each has a control");
+        let control =
+            executor.block_on(async |_, settings| runtime.check(ClockMode::Auto, settings).await);
+        executor.check_signal()?;
+        if let Err(error) = control {
+            rows.push(row("", &error.message));
+        }
     }
 
     output.print(&output.render_list(["feature", "status"], &rows))?;
@@ -191,7 +211,11 @@ fn probe_interpreter(program: &str, package: &str) -> Row {
         .stdin(Stdio::null())
         .output();
     let text = match version {
-        Ok(out) if out.status.success() => String::from_utf8_lossy(&out.stdout).trim().to_owned(),
+        Ok(out) if out.status.success() => {
+            let text = String::from_utf8_lossy(&out.stdout);
+            text.lines().next().unwrap_or_default().to_owned()
+        }
+        Ok(out) => format!("`{program} {argument}` failed ({})", out.status),
         _ if std::env::consts::OS == "macos" => {
             format!("not installed (optional): brew install {program}")
         }

@@ -1,0 +1,251 @@
+//! Builds and runs a known-good program, to find out whether a runtime works in the sandbox.
+//!
+//! A control is smaller than a starter of `splitbrain new`. It needs no download and no recent
+//! version of its language, so it fails only where every submission would.
+
+use std::fmt::Display;
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use super::build::{BuildCommand, Builder, CommandError, CommandFailure};
+use super::language::Language;
+use super::project::Project;
+use super::{BuildOptions, PrepareError, PrepareErrorKind, Upload, Workspace};
+use crate::program::{Program, Settings, find_in_path, shebang_interpreters};
+use crate::supervisor::ClockMode;
+
+/// The limit on the CPU time and the virtual time of a control.
+const RUN_LIMIT: Duration = Duration::from_secs(30);
+
+/// A program that uses the standard library, and exits with code 0.
+#[derive(Debug, PartialEq, Eq)]
+struct Control {
+    language: Language,
+    /// The commands of the toolchain. The first is the one that must be installed.
+    commands: &'static [&'static str],
+    file: &'static str,
+    code: &'static str,
+}
+
+const CONTROLS: [Control; 8] = [
+    Control {
+        language: Language::Python,
+        commands: &["python3"],
+        file: "main.py",
+        code: "import json, random, socket, threading\nprint(json.dumps(1))",
+    },
+    Control {
+        language: Language::JavaScript,
+        commands: &["node", "npm"],
+        file: "main.js",
+        code: "console.log(JSON.stringify(1))",
+    },
+    Control {
+        language: Language::Ruby,
+        commands: &["ruby"],
+        file: "main.rb",
+        code: "require 'json'\nputs [1].to_json",
+    },
+    Control {
+        language: Language::Go,
+        commands: &["go"],
+        file: "main.go",
+        code: "package main\nimport \"fmt\"\nfunc main() { fmt.Println(1) }",
+    },
+    Control {
+        language: Language::Java,
+        commands: &["javac", "java"],
+        file: "Main.java",
+        code: "public class Main {\npublic static void main(String[] args) {}\n}",
+    },
+    Control {
+        language: Language::Rust,
+        commands: &["rustc", "cargo"],
+        file: "main.rs",
+        code: "fn main() {}",
+    },
+    Control {
+        language: Language::C,
+        commands: &["cc", "gcc"],
+        file: "main.c",
+        code: "#include <stdio.h>\nint main(void) { return puts(\"1\") < 0; }",
+    },
+    Control {
+        language: Language::Cpp,
+        commands: &["c++", "g++"],
+        file: "main.cpp",
+        code: "#include <iostream>\nint main() { std::cout << 1; }",
+    },
+];
+
+/// An interpreter or a compiler for which there is a control.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Runtime {
+    control: &'static Control,
+    /// The name or the path of the tool.
+    command: String,
+}
+
+impl Runtime {
+    /// Returns the runtime to which a command such as `python3.12` or `/usr/bin/gcc` belongs.
+    pub(crate) fn from_command(command: &str) -> Option<Self> {
+        let name = command.rsplit('/').next()?;
+        if let Some(language) = Language::from_interpreter(name) {
+            let mut runtime = Self::from_language(language)?;
+            command.clone_into(&mut runtime.command);
+            return Some(runtime);
+        }
+        let control = CONTROLS
+            .iter()
+            .find(|control| control.commands.contains(&name))?;
+        Self::from_language(control.language)
+    }
+
+    pub(super) fn from_language(language: Language) -> Option<Self> {
+        let control = CONTROLS
+            .iter()
+            .find(|control| control.language == language)?;
+        Some(Self {
+            control,
+            command: control.commands[0].to_owned(),
+        })
+    }
+
+    /// Returns the runtimes of the source files in `dir`.
+    pub(crate) fn of_project(dir: &Path) -> Vec<Self> {
+        let files = Project::scan(dir).files;
+        CONTROLS
+            .iter()
+            .filter(|control| files.iter().any(|file| file.language == control.language))
+            .filter_map(|control| Self::from_language(control.language))
+            .collect()
+    }
+
+    /// Returns the interpreter of `program`, or else the runtimes of its project.
+    pub(crate) fn of_program(program: &Program, settings: &Settings) -> Vec<Self> {
+        let interpreter = if program.is_bare_name() || program.bin.starts_with("/usr/bin") {
+            Some(program.bin.clone())
+        } else {
+            shebang_interpreters(&program.bin, settings).pop()
+        };
+        if let Some(runtime) = interpreter.and_then(|file| Self::from_command(file.to_str()?)) {
+            return vec![runtime];
+        }
+        program
+            .folder
+            .iter()
+            .flat_map(|dir| Self::of_project(dir))
+            .collect()
+    }
+
+    /// Builds and runs the control, unless the runtime is not installed.
+    ///
+    /// # Errors
+    ///
+    /// Fails with [`PrepareErrorKind::MachineFailed`], the cause and the remedy.
+    pub(crate) async fn check(
+        &self,
+        clock: ClockMode,
+        settings: &Settings,
+    ) -> Result<(), PrepareError> {
+        if find_in_path(self.command.as_ref(), "/".as_ref(), settings).is_none() {
+            return Ok(());
+        }
+        let Err(cause) = self
+            .run_control(&BuildOptions::default(), clock, settings)
+            .await
+        else {
+            return Ok(());
+        };
+
+        let message = format!(
+            "`{}` fails even for a known-good program: {cause}. Put a working one first in PATH, \
+             or grant what it needs with --sandbox-read or --env. `splitbrain doctor` repeats \
+             this test",
+            self.command
+        );
+        Err(PrepareError {
+            output: cause.output,
+            ..machine_error(message)
+        })
+    }
+
+    /// Builds the control with `options`, and runs it. Its result is never cached.
+    pub(super) async fn run_control(
+        &self,
+        options: &BuildOptions,
+        clock: ClockMode,
+        settings: &Settings,
+    ) -> Result<(), PrepareError> {
+        let Control {
+            language,
+            file,
+            code,
+            ..
+        } = self.control;
+        let text = if language.is_script() {
+            format!("#!/usr/bin/env {}\n{code}\n", self.command)
+        } else {
+            format!("{code}\n")
+        };
+        let dir = tempfile::tempdir().map_err(machine_error)?;
+        let source = dir.path().join(file);
+        fs::write(&source, text).map_err(machine_error)?;
+
+        let work_dir = dir.path().join("control");
+        let workspace = Workspace::stage(&[Upload::new(&source)], &work_dir, &[], settings)?;
+        let recipe = workspace.detect_matching(file)?;
+        let program = workspace.build_without_control(&recipe, options).await?;
+
+        let builder = Builder::new(&workspace.root, &work_dir, true);
+        let command = BuildCommand {
+            settings,
+            program: Program {
+                dir: Some(workspace.root.clone()),
+                ..program
+            },
+            name: "control",
+            logs_dir: &work_dir,
+            cpu_limit: RUN_LIMIT,
+        };
+        let result = if clock.is_virtual() {
+            builder.run_in_virtual_time(&command, 0).await.map(drop)
+        } else {
+            builder.run(command, None).await
+        };
+        result.map_err(|error| describe_failure(&error))
+    }
+}
+
+/// Returns `error`, unless it is the failed build of a graded program and the control of one of
+/// its `runtimes` fails too.
+pub(super) async fn confirm_build_error(
+    error: PrepareError,
+    runtimes: Vec<Runtime>,
+    settings: &Settings,
+) -> PrepareError {
+    if error.kind == PrepareErrorKind::BuildFailed && settings.trust.is_graded() {
+        for runtime in runtimes {
+            if let Err(failure) = Box::pin(runtime.check(ClockMode::Real, settings)).await {
+                return failure;
+            }
+        }
+    }
+    error
+}
+
+/// Describes the end of a control that was built, but did not succeed.
+fn describe_failure(error: &CommandError) -> PrepareError {
+    match (&error.failure, error.output.last()) {
+        (CommandFailure::Host(reason), _) => machine_error(reason),
+        (CommandFailure::Limit(limit), _) => machine_error(limit.describe_for("it")),
+        (CommandFailure::Stalled(_) | CommandFailure::TimedOut(_), _) => machine_error("it hangs"),
+        (CommandFailure::Failed(_), Some(line)) => machine_error(line),
+        (CommandFailure::Failed(failure), None) => machine_error(failure),
+    }
+}
+
+fn machine_error(error: impl Display) -> PrepareError {
+    PrepareError::new(PrepareErrorKind::MachineFailed, error.to_string())
+}
