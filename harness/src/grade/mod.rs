@@ -32,7 +32,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use checker::Verdict;
-use results::document::{GradeDocument, ItemResult, StopReason, TimeMode};
+use results::document::{GradeDocument, ItemResult, StopReason, TimeMode, with_bounded_texts};
 use results::{Exit, VerdictDocument};
 use workloads::campaign::Timing;
 use workloads::random::Seed;
@@ -147,7 +147,7 @@ pub async fn grade(
 ) -> GradeDocument {
     let suite = &request.suite;
     let mut grader = Grader::new(request, observer, stop, settings);
-    let failed_start = grader.check_start().await;
+    let failed_start = with_bounded_texts(grader.check_start().await);
     if failed_start.is_none() && !grader.interrupted {
         grader.grade_transcripts().await;
         grader.grade_remaining_items().await;
@@ -268,7 +268,7 @@ impl<'a> Grader<'a> {
 
         self.observer.on_item_start(item);
         let result = run(self).await;
-        let result = self.confirm(item, result).await;
+        let result = with_bounded_texts(self.confirm(item, result).await);
         self.observer.on_step_finish(Some(&result));
         result
     }

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
-use results::run_dir::tree_entries;
+use results::run_dir::{remove_tree, tree_entries};
 
 use super::cgroup::Cgroup;
 use super::headroom::Headroom;
@@ -73,7 +73,18 @@ pub(super) struct Confinement {
     headroom: Headroom,
     exceeded: Option<WorkerLimit>,
     cgroup: Option<Cgroup>,
+    /// The cache of built programs, if it ends with the worker.
+    temporary_cache: Option<PathBuf>,
     _scratch: WorkDirs,
+}
+
+impl Drop for Confinement {
+    fn drop(&mut self) {
+        if let Some(cache) = &self.temporary_cache {
+            // Files that cannot be deleted only waste space.
+            let _ = remove_tree(cache);
+        }
+    }
 }
 
 impl Confinement {
@@ -130,6 +141,8 @@ impl Confinement {
             started_at_s: scratch.root().metadata()?.ctime(),
             exceeded: None,
             cgroup,
+            // A class would otherwise leave the builds of all its students.
+            temporary_cache: (!access.uploads.is_empty()).then(|| worker.cache_dir.clone()),
             _scratch: scratch,
         };
 

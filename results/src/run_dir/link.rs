@@ -12,14 +12,18 @@ use super::is_present;
 ///
 /// # Errors
 ///
-/// Fails if a file cannot be created. Missing and forbidden files are skipped, because a program
-/// can make its own unreadable.
+/// Continues if a file cannot be created, and returns the first error.
+/// Missing and forbidden files are skipped, because a program can make its own unreadable.
 pub fn link_tree(from: &Path, to: &Path) -> io::Result<()> {
+    let mut first_error = Ok(());
     for entry in WalkDir::new(from).follow_root_links(false) {
         let entry = match entry.map_err(io::Error::from) {
             Ok(entry) => entry,
             Err(error) if is_inaccessible(&error) => continue,
-            Err(error) => return Err(error),
+            Err(error) => {
+                first_error = first_error.and(Err(error));
+                continue;
+            }
         };
 
         let mut target = to.to_owned();
@@ -33,12 +37,12 @@ pub fn link_tree(from: &Path, to: &Path) -> io::Result<()> {
             if target.is_symlink() {
                 return Err(io::ErrorKind::NotADirectory.into());
             }
-            fs::create_dir_all(&target)?;
+            first_error = first_error.and(fs::create_dir_all(&target));
         } else if entry.file_type().is_file() && !is_present(&target) {
-            link_or_copy(entry.path(), &target)?;
+            first_error = first_error.and(link_or_copy(entry.path(), &target));
         }
     }
-    Ok(())
+    first_error
 }
 
 fn is_inaccessible(error: &io::Error) -> bool {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use clap::Args;
 use results::document::ItemCause;
@@ -173,7 +174,7 @@ pub(crate) fn run(
             format,
             ..
         } = &args.program;
-        let (outcome, _lock) = merge(&args.merge, out.clone())?;
+        let (outcome, _lock) = merge(&args.merge, out.clone(), output)?;
         return reports.print_and_publish(&outcome, *format, output, settings);
     };
 
@@ -255,6 +256,7 @@ fn grade_program(
                 is_submission: args.is_autograder(),
                 is_watched: output.progress || output.verbose,
                 steps: BTreeMap::new(),
+                spent: Duration::ZERO,
                 access,
             };
             grade_all(vec![task], suite, &dir, &mut live, &mut executor)?;

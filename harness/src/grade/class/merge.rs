@@ -16,6 +16,7 @@ use workloads::random::Seed;
 use super::check_results_dir;
 use crate::error::FatalError;
 use crate::run::store::result_dir;
+use crate::workers::Reporter;
 
 /// The results of one shard, or of an earlier merge.
 struct ShardResult {
@@ -29,6 +30,7 @@ struct ShardResult {
 pub(crate) fn merge(
     dirs: &[PathBuf],
     out: Option<PathBuf>,
+    reporter: &dyn Reporter,
 ) -> Result<(CommandOutcome, DirLock), FatalError> {
     let earlier_merge = out
         .iter()
@@ -63,9 +65,15 @@ pub(crate) fn merge(
     write_class_file(&dir, &class)?;
     for (shard_dir, submission) in chosen.into_values() {
         let target = submission_dir(&dir, submission);
-        if shard_dir.canonicalize()? != dir.canonicalize()? {
-            remove_tree(&target)?;
-            link_tree(&submission_dir(shard_dir, submission), &target)?;
+        if shard_dir.canonicalize()? == dir.canonicalize()? {
+            continue;
+        }
+        let source = submission_dir(shard_dir, submission);
+        if let Err(error) = remove_tree(&target).and_then(|()| link_tree(&source, &target)) {
+            let name = &submission.name;
+            reporter.info(&format!(
+                "The score of {name} was merged, but not all files: {error}"
+            ));
         }
     }
     Ok((CommandOutcome::open(&dir)?, lock))

@@ -12,6 +12,7 @@ mod submission;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use checker::Verdict;
 use checker::formatting::pluralize;
@@ -226,6 +227,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
             is_submission: true,
             is_watched: false,
             steps: BTreeMap::new(),
+            spent: Duration::ZERO,
             access,
         }
     }

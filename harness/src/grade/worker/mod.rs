@@ -1,12 +1,14 @@
 //! Grades each submission in a confined worker, alone or as part of a class.
 //!
 //! - `access`: the paths that the worker needs.
+//! - `budget`: the limit on the total time.
 //! - `notices`: the progress that the worker reports.
 //! - `queue`: replaces workers that die, and retries after faults of the machine.
 //! - `project`: finds and builds the programs of a submission.
 //! - `given`: the subject of a single `grade`.
 
 mod access;
+mod budget;
 mod given;
 mod notices;
 mod project;
@@ -15,6 +17,7 @@ mod queue;
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use results::Exit;
 use results::document::{GradeDocument, ItemResult};
@@ -32,6 +35,7 @@ use crate::program::sandbox_policy::{Trust, WorkerAccess};
 use crate::supervisor::cancellation::{Cancellation, RunLimits};
 use crate::workers::{Executor, Task};
 pub(crate) use access::{given_access, submission_access, suite_access};
+use budget::TimeBudget;
 pub(crate) use given::GivenProgram;
 pub(crate) use notices::GradeNotice;
 use notices::NoticeSender;
@@ -95,6 +99,8 @@ pub(crate) struct GradeTask<S, P> {
     pub(crate) is_watched: bool,
     /// The steps that earlier attempts have settled, by directory.
     pub(crate) steps: BTreeMap<PathBuf, StepOutcome>,
+    /// The real time of the workers that have died in this attempt.
+    pub(crate) spent: Duration,
     #[serde(skip)]
     pub(crate) access: WorkerAccess,
 }
@@ -135,8 +141,11 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
         let wall_limit = stop.limits.wall_limit(0.0);
         deadline::start_step(wall_limit);
         let suite = self.suite.load(settings)?;
+        let mut budget = TimeBudget::start(stop.limits, &self.target.build, self.spent);
+        let preparation = P::prepare(self, &suite, stop.limits, settings);
         let mut prepared = tokio::select! {
-            prepared = P::prepare(self, &suite, stop.limits, settings) => {
+            prepared = tokio::time::timeout(budget.limit, preparation) => {
+                let prepared = prepared.unwrap_or_else(|_| Err(budget.to_error()));
                 PrepareError::check_lookups().and(prepared)
             }
             cause = stop.cancelled() => {
@@ -147,7 +156,9 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
         let document = match &mut prepared {
             Ok(Prepared { request, doubt, .. }) => {
                 request.dir.clone_from(&self.dir);
-                let document = grade(request, &mut NoticeSender::new(self), stop, settings).await;
+                budget.add_runs(request);
+                let mut observer = NoticeSender::new(self, budget);
+                let document = grade(request, &mut observer, stop, settings).await;
                 match doubt {
                     // A wrong guess must not become the student's score.
                     Some(reason) if document.score() == Some(0) && !document.interrupted => {

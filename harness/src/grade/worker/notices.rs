@@ -9,6 +9,7 @@ use workloads::campaign::Timing;
 use workloads::event::NodeEventKind;
 use workloads::suite::Item;
 
+use super::budget::TimeBudget;
 use super::{GradeTask, Subject};
 use crate::grade::{GradeObserver, StepOutcome, SuiteSource};
 use crate::workers::{RunStatus, send_notice};
@@ -31,14 +32,16 @@ pub(crate) enum GradeNotice {
 /// The observer in a worker.
 pub(super) struct NoticeSender<'a, S, P> {
     task: &'a GradeTask<S, P>,
+    budget: TimeBudget,
     status: RunStatus,
     items: Vec<ItemResult>,
 }
 
 impl<'a, S: SuiteSource, P: Subject> NoticeSender<'a, S, P> {
-    pub(super) fn new(task: &'a GradeTask<S, P>) -> Self {
+    pub(super) fn new(task: &'a GradeTask<S, P>, budget: TimeBudget) -> Self {
         Self {
             task,
+            budget,
             status: RunStatus::default(),
             items: Vec::new(),
         }
@@ -51,11 +54,18 @@ impl<'a, S: SuiteSource, P: Subject> NoticeSender<'a, S, P> {
 
 impl<S: SuiteSource, P: Subject> GradeObserver for NoticeSender<'_, S, P> {
     fn on_step_start(&mut self, dir: &Path) -> Option<StepOutcome> {
-        let earlier = self.task.steps.get(dir).cloned();
-        if earlier.is_none() {
-            Self::send(GradeNotice::StepStart(dir.to_owned()));
+        if let Some(earlier) = self.task.steps.get(dir) {
+            return Some(earlier.clone());
         }
-        earlier
+        if self.budget.is_used_up() {
+            let error = self.budget.to_error();
+            return Some(StepOutcome::Aborted {
+                cause: error.kind.cause(),
+                note: error.message,
+            });
+        }
+        Self::send(GradeNotice::StepStart(dir.to_owned()));
+        None
     }
 
     fn on_step_finish(&mut self, result: Option<&ItemResult>) {

@@ -7,6 +7,7 @@
 use std::collections::VecDeque;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
+use std::time::Instant;
 
 use nix::libc::SIGKILL;
 use results::document::{GradeDocument, ItemCause};
@@ -42,6 +43,7 @@ pub(crate) fn grade_all<S: SuiteSource, P: Subject>(
         retries: VecDeque::new(),
         is_retrying: false,
         current_steps: vec![None; tasks.len()],
+        start_times: vec![None; tasks.len()],
         tasks,
         suite,
         settings: executor.settings.clone(),
@@ -54,6 +56,8 @@ struct GradeQueue<'a, S, P> {
     tasks: Vec<GradeTask<S, P>>,
     /// The step that the worker of each task is running.
     current_steps: Vec<Option<PathBuf>>,
+    /// The start of the current attempt at each task.
+    start_times: Vec<Option<Instant>>,
     pending: VecDeque<usize>,
     retries: VecDeque<usize>,
     is_retrying: bool,
@@ -79,7 +83,10 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
                 return Ok(None);
             };
 
-            let task = &self.tasks[index];
+            #[expect(clippy::disallowed_methods, reason = "the total time is limited")]
+            let start_time = self.start_times[index].get_or_insert_with(Instant::now);
+            let task = &mut self.tasks[index];
+            task.spent = start_time.elapsed();
             let kept_steps: Vec<&PathBuf> = task.steps.keys().collect();
             match task.subject.clear(&task.dir, &kept_steps) {
                 Ok(()) => return Ok(Some((index, task.clone()))),
@@ -145,6 +152,7 @@ impl<S, P> GradeQueue<'_, S, P> {
     fn retry_later(&mut self, index: usize) {
         let steps = &mut self.tasks[index].steps;
         steps.retain(|_, outcome| !is_worth_retrying(outcome));
+        self.start_times[index] = None;
         self.retries.push_back(index);
     }
 }

@@ -1,0 +1,60 @@
+//! Limits the real time of a whole submission, which could otherwise use up the limit of each of
+//! its builds and runs.
+
+use std::time::{Duration, Instant};
+
+use workloads::suite::ItemKind;
+
+use crate::grade::GradeRequest;
+use crate::prepare::{BuildOptions, PrepareError, PrepareErrorKind};
+use crate::supervisor::cancellation::RunLimits;
+
+/// The number of runs that may take all of `--wall-limit`.
+const SLOW_RUN_COUNT: u32 = 6;
+
+/// The time that is left for one submission.
+pub(super) struct TimeBudget {
+    pub(super) limit: Duration,
+    /// The time of earlier workers.
+    spent: Duration,
+    started_at: Instant,
+}
+
+impl TimeBudget {
+    #[expect(clippy::disallowed_methods, reason = "this limit is in real time")]
+    pub(super) fn start(limits: RunLimits, build: &BuildOptions, spent: Duration) -> Self {
+        let for_runs = limits.wall_limit(0.0).saturating_mul(SLOW_RUN_COUNT);
+        Self {
+            limit: for_runs.saturating_add(build.cpu_limit()),
+            spent,
+            started_at: Instant::now(),
+        }
+    }
+
+    /// Adds the time that the runs of `request` would take in real time.
+    pub(super) fn add_runs(&mut self, request: &GradeRequest) {
+        for request in request.with_nested() {
+            for item in &request.suite.items {
+                if let ItemKind::Run(run) = &item.kind {
+                    let count = run.seeds.expand(request.seed).len() as f64;
+                    let length = Duration::from_secs_f64(count * run.options.time_limit);
+                    self.limit = self.limit.saturating_add(length);
+                }
+            }
+        }
+    }
+
+    pub(super) fn is_used_up(&self) -> bool {
+        self.spent + self.started_at.elapsed() > self.limit
+    }
+
+    /// Returns the reason for skipping the remaining work. A busy machine may be its cause.
+    pub(super) fn to_error(&self) -> PrepareError {
+        let message = format!(
+            "not run: grading this program took more than {} s in total. To allow more, raise \
+             --wall-limit",
+            self.limit.as_secs()
+        );
+        PrepareError::new(PrepareErrorKind::MachineOrProgram, message)
+    }
+}
