@@ -222,6 +222,11 @@ impl CheckResult {
         self.anomalies.clear();
     }
 
+    /// Removes the advice to change the run, for a reader who did not choose its options.
+    pub fn remove_run_advice(&mut self) {
+        self.summary = self.summary.replace(LONGER_RUN_ADVICE, "");
+    }
+
     /// Appends `message` to the summary of `anomalies[anomaly_index]`. For the first anomaly, also
     /// updates the check's summary, which quotes it.
     ///
@@ -251,9 +256,11 @@ impl CheckResult {
     }
 }
 
+const LONGER_RUN_ADVICE: &str = " Try a longer run or a higher rate.";
+
 /// Formats the summary of a check that had nothing to examine. `reason` says what was missing.
 pub(crate) fn not_tested_summary(reason: &str) -> String {
-    format!("Not tested: {reason}. Try a longer run or a higher rate.")
+    format!("Not tested: {reason}.{LONGER_RUN_ADVICE}")
 }
 
 #[cfg(test)]

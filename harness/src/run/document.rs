@@ -43,7 +43,13 @@ pub(super) fn write_verdict(
     mut run: FinishedRun,
     settings: &Settings,
 ) -> VerdictDocument {
-    let report = run.outcome.report;
+    let mut report = run.outcome.report;
+    if settings.trust.is_graded() {
+        report
+            .checks
+            .iter_mut()
+            .for_each(CheckResult::remove_run_advice);
+    }
     let base = base_verdict(directory, report.checks, run.recording, run.circumstances);
     run.warnings.extend(run.reproducibility.warnings);
     run.warnings.extend(run.hint.map(str::to_owned));
