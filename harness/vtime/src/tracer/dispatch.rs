@@ -272,14 +272,14 @@ impl World {
     }
 
     /// Counts the thread's current system call, and decides whether its time slice ends with it.
-    pub(super) fn count_syscall(&mut self, id: ThreadId, path: &[u8]) {
+    pub(super) fn count_syscall(&mut self, id: ThreadId) {
         if self.debugger.hold_time_for_pdb(&mut self.tasks, id) {
             return;
         }
         let is_slice_over = self.count_busy_syscall(id);
         if !is_slice_over && self.is_exploring() && self.has_contender(id) && !self.is_logging(id) {
             let number = self.thread(id).registers.syscall_number();
-            self.thread_mut(id).must_yield = self.draw_yield(id, number, path);
+            self.thread_mut(id).must_yield = self.draw_yield(id, number);
         }
     }
 

@@ -85,7 +85,7 @@ impl World {
         if is_vfork {
             self.park(parent, WaitReason::Vfork(process), None);
         } else {
-            self.count_syscall(parent, b"");
+            self.count_syscall(parent);
             trace::cont_to_syscall(tid, 0);
         }
     }

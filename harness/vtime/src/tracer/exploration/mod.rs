@@ -47,14 +47,14 @@ impl Explorer {
 /// An occasion for a switch.
 #[derive(Clone, Copy)]
 enum Occasion<'a> {
-    /// A system call with this number and path. The thread can only yield, because it may hold a
-    /// lock of its runtime.
-    Syscall(i64, &'a [u8]),
+    /// A system call with this number. The thread can only yield, because it may hold a lock of its
+    /// runtime.
+    Syscall(i64),
     /// The end of a wait in this system call.
     Wakeup(i64),
     /// The breakpoint at this address.
     Breakpoint(u64),
-    /// A line at which the hook in Python has already chosen to switch.
+    /// An instruction at which the hook in Python has already chosen to switch.
     Python(&'a [u8]),
 }
 
@@ -85,9 +85,9 @@ impl World {
         self.is_exploring() && self.settings.stall_budget_ns.is_some()
     }
 
-    /// Decides whether the thread yields after the system call `number`, which may have a `path`.
-    pub(super) fn draw_yield(&mut self, id: ThreadId, number: i64, path: &[u8]) -> bool {
-        let occasion = Occasion::Syscall(number, path);
+    /// Decides whether the thread yields after the system call `number`.
+    pub(super) fn draw_yield(&mut self, id: ThreadId, number: i64) -> bool {
+        let occasion = Occasion::Syscall(number);
         self.draw_switch(
             id,
             Actor::Thread(id.into()),
@@ -149,10 +149,10 @@ impl World {
         point: &SwitchPoint,
     ) -> Option<Decision> {
         let (kind, detail) = match occasion {
-            Occasion::Syscall(number, path) => (number.cast_unsigned(), path),
+            Occasion::Syscall(number) => (number.cast_unsigned(), &b""[..]),
             Occasion::Wakeup(number) => (number.cast_unsigned(), &b"wakeup"[..]),
             Occasion::Breakpoint(address) => (address, &b"breakpoint"[..]),
-            Occasion::Python(line) => (0, line),
+            Occasion::Python(site) => (0, site),
         };
         let is_goroutine = matches!(actor, Actor::Goroutine(_));
         let mut name = self.tasks.thread_name(id);

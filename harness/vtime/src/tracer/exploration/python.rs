@@ -33,13 +33,15 @@ impl World {
         ))
     }
 
-    /// Returns the time for which the thread stalls at `line`, if it does.
+    /// Returns the time for which the thread stalls, if it does. `place` has a number that
+    /// identifies the instruction, and its source line.
     pub(in crate::tracer) fn on_python_switch(
         &mut self,
         id: ThreadId,
-        line: &str,
+        place: &str,
     ) -> Option<TimeNs> {
-        let occasion = Occasion::Python(line.as_bytes());
+        let (site, line) = place.split_once(' ')?;
+        let occasion = Occasion::Python(site.as_bytes());
         let decision = self.draw_switch(id, Actor::Thread(id.into()), occasion, &to_point(line));
         self.thread_mut(id).python_switch = decision.as_ref().map(|decision| decision.index);
         Some(decision?.stall_ns)

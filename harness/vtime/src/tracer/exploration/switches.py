@@ -117,9 +117,11 @@ class Tracer:
     def on_switch_point(self, frame, shown):
         """May suspend the thread in `frame`. The report names the line of the frame `shown`."""
         line = shown.f_lineno or 0
-        count = self.visits[line] = self.visits.get(line, 0) + 1
-        if (hash((seed, self.number, line, count)) >> 16) % one_in == 0:
-            self.switch(f"{file_name(shown)}:{line}")
+        # Neither names nor line numbers may change the schedule.
+        site = len(shown.f_code.co_code) << 16 | max(shown.f_lasti, 0)
+        count = self.visits[site] = self.visits.get(site, 0) + 1
+        if (hash((seed, self.number, site, count)) >> 16) % one_in == 0:
+            self.switch(f"{site} {file_name(shown)}:{line}")
             # These versions write a copy of the variables back, which would undo the changes that
             # other threads have made to a closure. Reading the attribute renews the copy.
             if sys.version_info < (3, 11):

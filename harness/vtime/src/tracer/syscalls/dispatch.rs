@@ -71,7 +71,7 @@ pub(crate) fn dispatch(world: &mut World, id: ThreadId, is_retry: bool) -> Sysca
         return action;
     }
 
-    world.count_syscall(id, &call.given_path);
+    world.count_syscall(id);
     let mut fixups = match action {
         SyscallAction::PassThrough => Fixups::default(),
         SyscallAction::PassWithFixups(fixups) => fixups,
