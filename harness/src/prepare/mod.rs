@@ -71,7 +71,7 @@ pub use options::BuildOptions;
 pub(crate) use pattern::PathPattern;
 use project::Project;
 pub use project_file::{PROJECT_FILE, ProjectFile};
-pub(crate) use race_detector::with_race_detector;
+pub(crate) use race_detector::{NoRaceDetector, with_race_detector};
 pub(crate) use recipe::OUTPUT_DIR;
 pub use recipe::Recipe;
 pub(crate) use upload::compiled_sources;
@@ -171,7 +171,10 @@ pub async fn prepare_program(
 
     let mut program = if let Some(entry) = entry {
         match find_in_copy(project, entry, settings) {
-            Some(recipe) => recipe.into_program(settings)?,
+            Some(recipe) => Program {
+                race_build: race_detector::find_build(project, entry, options),
+                ..recipe.into_program(settings)?
+            },
             None => {
                 let options = options.with_entry(entry);
                 build(&[Upload::new(project)], exercise, &options, settings).await?

@@ -1,8 +1,17 @@
 //! Builds a Go, C or C++ program again, with the race detector of its toolchain.
 
-use super::{BuildOptions, PrepareError, Upload, build};
+use std::path::Path;
+
+use super::build::shell_program;
+use super::language::Language;
+use super::project::Project;
+use super::{BuildOptions, PrepareError, ProjectFile, Runtime, Upload, build};
 use crate::program::sandbox_policy::{has_dynamic_symbol, has_shadow_memory};
-use crate::program::{Program, Settings};
+use crate::program::{Program, RaceBuild, Settings};
+use crate::supervisor::ClockMode;
+
+const TOOLS_SCRIPT: &str = include_str!("recipe/scripts/race_tools.sh");
+pub(super) const EXEMPTIONS_SCRIPT: &str = include_str!("recipe/scripts/race_exemptions.sh");
 
 /// ThreadSanitizer's other findings, such as a leaked thread, also occur in correct programs.
 const TSAN_OPTIONS: &str = "detect_deadlocks=0 report_thread_leaks=0 report_signal_unsafe=0 \
@@ -16,12 +25,77 @@ const UNSUPPORTED_THREADS: [(&str, &str); 2] = [("thrd_create", "threads.h"), ("
 pub(crate) enum NoRaceDetector {
     #[error("with it, {0}")]
     Build(#[from] PrepareError),
-    #[error("the project's build ignores CC and CXX")]
+    #[error("the project's build does not use the compiler in PATH")]
     Ignored,
+    #[error("`go build -race` failed")]
+    ScenarioBuild,
     #[error("it does not support {0}")]
     Unsupported(&'static str),
     #[error("it needs address space randomization to be disabled")]
     RandomAddresses,
+}
+
+impl NoRaceDetector {
+    /// Returns whether the detector works for a control, so that `program` is the obstacle.
+    pub(crate) async fn is_due_to(&self, program: &Program, settings: &Settings) -> bool {
+        let language = match (self, &program.race_build) {
+            (Self::ScenarioBuild, _) => Some(Language::Go),
+            (Self::RandomAddresses, _) | (_, None) => None,
+            (_, Some(origin)) => detected_language(&origin.copy, &origin.entry),
+        };
+        let Some(runtime) = language.and_then(Runtime::from_language) else {
+            return false;
+        };
+        let options = BuildOptions {
+            detects_races: true,
+            ..BuildOptions::default()
+        };
+        Box::pin(runtime.run_control(&options, ClockMode::Virtual, settings))
+            .await
+            .is_ok()
+    }
+}
+
+/// Returns the way to build the program `entry` of the copy at `root` again, if it has a detector.
+pub(super) fn find_build(
+    root: &Path,
+    entry: &Path,
+    options: &BuildOptions,
+) -> Option<Box<RaceBuild>> {
+    detected_language(root, entry)?;
+    Some(Box::new(RaceBuild {
+        copy: root.to_owned(),
+        entry: entry.to_owned(),
+        build_limit_s: options.build_limit,
+    }))
+}
+
+/// Returns the language of a source file, or of the output of the project's own build command, if
+/// that language has a detector.
+fn detected_language(root: &Path, entry: &Path) -> Option<Language> {
+    let mut language = Language::detect_file(&root.join(entry))?;
+    if language == Language::Executable {
+        ProjectFile::load(root).ok()?.build?;
+        let files = Project::scan(root).files;
+        language = files
+            .iter()
+            .find(|file| file.language.is_compiled() && file.has_main())?
+            .language;
+    }
+    matches!(language, Language::Go | Language::C | Language::Cpp).then_some(language)
+}
+
+/// Returns the program that runs a build script so that its output detects races.
+pub(super) fn build_shell(script: &str, args: Vec<String>, settings: &Settings) -> Program {
+    let exemptions = if settings.trust.is_graded() {
+        EXEMPTIONS_SCRIPT
+    } else {
+        ""
+    };
+    let mut shell = shell_program(&[exemptions, TOOLS_SCRIPT, script].concat(), args);
+    // This also applies to the download, which compiles the standard library.
+    shell.env.push(("GOFLAGS".to_owned(), "-race".to_owned()));
+    shell
 }
 
 /// Returns a form of `program` that detects data races. Returns the program itself if Splitbrain
@@ -64,8 +138,11 @@ pub(crate) async fn with_race_detector(
         folder: built.folder,
         ..program.clone()
     };
-    instrumented
-        .env
-        .push(("TSAN_OPTIONS".to_owned(), TSAN_OPTIONS.to_owned()));
+    // A submission could discard the reports, but cannot hide its exit.
+    let halt = format!("halt_on_error={}", u8::from(settings.trust.is_graded()));
+    instrumented.env.extend([
+        ("TSAN_OPTIONS".to_owned(), format!("{TSAN_OPTIONS} {halt}")),
+        ("GORACE".to_owned(), halt),
+    ]);
     Ok(instrumented)
 }

@@ -12,7 +12,6 @@ use sandbox::lookup;
 use super::build::{BuildCommand, Builder, CacheEntry, Dependencies, shell_program};
 use super::candidates::Candidates;
 use super::control::{Runtime, confirm_build_error};
-use super::entry_point;
 use super::error::{PrepareError, PrepareErrorKind};
 use super::failure::{classify_failure, machine_error};
 use super::language::Language;
@@ -24,10 +23,11 @@ use super::recipe::{BuildStep, OUTPUT_DIR, Recipe, SCRATCH_DIR, output_dir};
 use super::roles::expand_roles;
 use super::stage::Stager;
 use super::upload::{MAX_BYTES, MAX_ENTRIES, Upload, walk};
+use super::{entry_point, race_detector};
 use crate::program::diagnose::stop_reason;
 use crate::program::fingerprint::{Fingerprint, ReadBudget, hash_file};
 use crate::program::sandbox_policy::{SUBMISSION_MARKER_EXTENSION, builds_offline, format_flags};
-use crate::program::{Program, RaceBuild, Settings, join_entry};
+use crate::program::{Program, Settings, join_entry};
 
 /// Maximum number of archives inside each other.
 const MAX_NESTED_ARCHIVES: usize = 3;
@@ -250,7 +250,7 @@ impl Workspace {
         let Some(command) = self.custom_build(options) else {
             return Ok(());
         };
-        let mut shell = self.shell(command, Vec::new());
+        let mut shell = self.shell(command, Vec::new(), options);
         shell.grants = options.grants();
         let Err(error) = self
             .run_build(shell, Some(&Dependencies::Declared), options)
@@ -293,12 +293,7 @@ impl Workspace {
         if let Some(step) = &recipe.build
             && !lookup::exists(&marker)
         {
-            let mut shell = self.step_program(step, &recipe.entry);
-            if options.detects_races {
-                for (name, value) in &step.race_env {
-                    shell.env.push(((*name).to_owned(), value.clone()));
-                }
-            }
+            let shell = self.step_program(step, &recipe.entry, options);
             self.run_build(shell, step.dependencies.as_ref(), options)
                 .await?;
             fs::create_dir_all(marker).map_err(write_error)?;
@@ -306,27 +301,18 @@ impl Workspace {
 
         // A plan records the source, because a replay would take any other words for the user's.
         let source = Program::new(join_entry(&self.root, &recipe.entry), &[]);
-        let has_detector = recipe
-            .build
-            .as_ref()
-            .is_some_and(|step| !step.race_env.is_empty());
-        let race_build = RaceBuild {
-            copy: self.root.clone(),
-            entry: recipe.entry.clone(),
-            build_limit_s: options.build_limit,
-        };
         Ok(Program {
-            race_build: has_detector.then(|| Box::new(race_build)),
+            race_build: race_detector::find_build(&self.root, &recipe.entry, options),
             source: Some(Box::new(source)),
             ..recipe.clone().into_program(&self.settings)?
         })
     }
 
     /// Returns the program that runs the build script for the entry point `entry`.
-    fn step_program(&self, step: &BuildStep, entry: &Path) -> Program {
+    fn step_program(&self, step: &BuildStep, entry: &Path, options: &BuildOptions) -> Program {
         let script = format!("mkdir -p \"$OUT\" && cd \"$DIR\" || exit\n{}", step.script);
         let files = step.files.iter().map(|file| file.display().to_string());
-        let mut shell = self.shell(&script, files.collect());
+        let mut shell = self.shell(&script, files.collect(), options);
 
         for (name, value) in &step.env {
             shell.env.push(((*name).to_owned(), value.clone()));
@@ -343,11 +329,16 @@ impl Workspace {
         shell
     }
 
-    fn shell(&self, script: &str, args: Vec<String>) -> Program {
+    fn shell(&self, script: &str, args: Vec<String>, options: &BuildOptions) -> Program {
+        let shell = if options.detects_races {
+            race_detector::build_shell(script, args, &self.settings)
+        } else {
+            shell_program(script, args)
+        };
         Program {
             dir: Some(self.root.clone()),
             folder: Some(self.dir.join(PROGRAMS_DIR)),
-            ..shell_program(script, args)
+            ..shell
         }
     }
 
@@ -395,6 +386,7 @@ fn cache_key(
 ) -> String {
     let mut fingerprint = Fingerprint::local(settings);
     fingerprint.add_value(&(format_flags(settings), expected_dirs, options.detects_races));
+    fingerprint.add_value(&(options.detects_races && settings.trust.is_graded()));
     fingerprint.add_environment();
     options.add_command_to(&mut fingerprint);
     for upload in uploads {

@@ -2,24 +2,28 @@
 
 use std::collections::BTreeSet;
 
+use checker::report::CheckResult;
 use engine::plan::Plan;
 use results::document::StopReason;
 use workloads::Scenario;
 
 use super::{RunError, nominal_duration_s};
 use crate::prepare::scenario::{NOMINAL_DURATION_S, Preparation};
-use crate::prepare::with_race_detector;
+use crate::prepare::{NoRaceDetector, with_race_detector};
 use crate::program::{Program, Settings};
 use crate::supervisor::ClockMode;
 use crate::supervisor::cancellation::Cancellation;
 
-const NO_DETECTOR: &str = "the race detector was not used";
+/// The name of the check that a graded program allows the race detector.
+pub(super) const DETECTOR_CHECK_NAME: &str = "race-detector";
 
 /// The programs that a run starts.
 pub(super) struct Builds<'a> {
     pub(super) program: Program,
     pub(super) scenario: Option<Preparation<'a>>,
     pub(super) warnings: Vec<String>,
+    /// A check that keeps the run from passing.
+    pub(super) check: Option<CheckResult>,
     /// The reason why a build was stopped, if one was.
     pub(super) stop_reason: Option<StopReason>,
 }
@@ -46,19 +50,24 @@ impl<'a> Builds<'a> {
             program: program.clone(),
             scenario: None,
             warnings: Vec::new(),
+            check: None,
             stop_reason: None,
         };
         let detects_races = plan.options.explore.is_some() && clock.is_virtual();
         if detects_races {
+            let mut obstacle = None;
             // A short run has no time for compiling the standard library of Go.
             stop.start_run(NOMINAL_DURATION_S);
             tokio::select! {
                 biased;
                 result = with_race_detector(program, settings) => match result {
                     Ok(instrumented) => builds.program = instrumented,
-                    Err(reason) => builds.warnings.push(format!("{NO_DETECTOR}: {reason}")),
+                    Err(reason) => obstacle = Some(reason),
                 },
                 reason = stop.cancelled() => builds.stop_reason = Some(reason),
+            }
+            if let Some(reason) = obstacle {
+                builds.on_no_detector(reason, plan, settings).await;
             }
         }
 
@@ -86,13 +95,27 @@ impl<'a> Builds<'a> {
                 Preparation::run(scenario, layout, program, clock, false, stop, settings).await?;
             if !prepared.has_failed() {
                 builds
-                    .warnings
-                    .push(format!("{NO_DETECTOR}: `go build -race` failed"));
+                    .on_no_detector(NoRaceDetector::ScenarioBuild, plan, settings)
+                    .await;
             }
         }
 
         builds.stop_reason = builds.stop_reason.or(prepared.stop_reason());
         builds.scenario = Some(prepared);
         Ok(builds)
+    }
+
+    /// Records why there is no race detector. A graded program must gain nothing by preventing it.
+    async fn on_no_detector(&mut self, reason: NoRaceDetector, plan: &Plan, settings: &Settings) {
+        let message = format!("the race detector was not used: {reason}");
+        let is_required = settings.trust.is_graded() && !plan.options.lenient;
+        if is_required && reason.is_due_to(&self.program, settings).await {
+            let summary = format!(
+                "Not tested for data races, because {message}. It works for other programs here."
+            );
+            self.check = Some(CheckResult::unknown(DETECTOR_CHECK_NAME, summary));
+        } else {
+            self.warnings.push(message);
+        }
     }
 }

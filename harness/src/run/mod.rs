@@ -294,7 +294,8 @@ async fn execute(
         reason: &mut cause,
     };
 
-    let (nodes, outcome) = host.drive(&spec, &mut sink, stop, probes).await?;
+    let (nodes, mut outcome) = host.drive(&spec, &mut sink, stop, probes).await?;
+    outcome.report.checks.extend(builds.check);
     let ended = EndedRun {
         host: &host,
         spec: &spec,

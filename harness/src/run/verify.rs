@@ -9,6 +9,7 @@ use results::document::{DeterminismLevel, SIMULATION_CHECK_NAME, StopReason, Tim
 use results::run_dir::remove_tree;
 use results::{RunDir, VerdictDocument};
 
+use super::builds::DETECTOR_CHECK_NAME;
 use super::diff::journal::{Comparison, compare_runs};
 use super::diff::summary::format_summary;
 use super::{ExecutionMode, RunError, RunLocation, log_paths, run_plan, test_command};
@@ -27,7 +28,7 @@ pub(crate) const CRASH_POINTS_CHECK_NAME: &str = "crash-points";
 pub(crate) fn is_independent_of_events(check: &CheckResult) -> bool {
     matches!(
         check.name.as_str(),
-        SIMULATION_CHECK_NAME | REPLAY_CHECK_NAME | CRASH_POINTS_CHECK_NAME
+        SIMULATION_CHECK_NAME | REPLAY_CHECK_NAME | CRASH_POINTS_CHECK_NAME | DETECTOR_CHECK_NAME
     )
 }
 

@@ -48,8 +48,6 @@ pub(super) struct BuildStep {
     /// The arguments of the script, which are absolute paths inside the project.
     pub(super) files: Vec<PathBuf>,
     pub(super) env: Vec<(&'static str, String)>,
-    /// The further variables that enable the race detector, if the language has one.
-    pub(super) race_env: Vec<(&'static str, String)>,
     /// The packages that the script would download if it had a network.
     pub(super) dependencies: Option<Dependencies>,
 }
@@ -197,7 +195,6 @@ impl BuildStep {
             dir,
             files,
             env: Vec::new(),
-            race_env: Vec::new(),
             dependencies: None,
         }
     }

@@ -14,10 +14,6 @@ use crate::program::Settings;
 /// Maximum number of directories that a C compiler searches for headers.
 const MAX_HEADER_DIRS: usize = 50;
 
-/// ThreadSanitizer ignores fences, and would report races in correct programs that use them. GCC
-/// can refuse those programs.
-const RACE_FLAGS: &str = "-g -fsanitize=thread -Werror=tsan";
-
 const GO_SCRIPT: &str = concat!(
     include_str!("scripts/go_module.sh"),
     include_str!("scripts/go.sh")
@@ -42,7 +38,6 @@ pub(super) fn go_step(project: &Project, entry: &SourceFile) -> BuildStep {
     let dir = project.root.join(module.unwrap_or(entry.dir()));
     let mut step = BuildStep::new("go", GO_SCRIPT, dir.clone(), files);
     step.dependencies = Some(Dependencies::Go(dir));
-    step.race_env = vec![("GOFLAGS", "-race".to_owned())];
     if project.find_manifest(&entry.path, "go.work").is_some() {
         step.env.push(("HAS_WORKSPACE", "1".to_owned()));
     }
@@ -99,13 +94,6 @@ pub(super) fn c_step(project: &Project, entry: &SourceFile, settings: &Settings)
     step.env = vec![
         ("COMPILER", command.to_owned()),
         ("HEADERS", header_search_path(project)),
-    ];
-
-    step.race_env = vec![
-        ("COMPILER", format!("{command} {RACE_FLAGS}")),
-        ("CC", format!("cc {RACE_FLAGS}")),
-        ("CXX", format!("c++ {RACE_FLAGS}")),
-        ("REBUILD", "1".to_owned()),
     ];
 
     let cmake_dir = project.find_top_manifest(&entry.path, "CMakeLists.txt");

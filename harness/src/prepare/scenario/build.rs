@@ -23,6 +23,7 @@ use crate::prepare::build::{
     shell_program,
 };
 use crate::prepare::copy_project;
+use crate::prepare::race_detector::EXEMPTIONS_SCRIPT;
 use crate::prepare::recipe::GO_MODULE_SCRIPT;
 use crate::program::sandbox_policy::builds_offline;
 use crate::program::{Grant, Program};
@@ -177,7 +178,9 @@ async fn run_steps(
 
         let execution = async {
             if step.kind == StepKind::GoBuild && programs.settings.trust.is_graded() {
-                builder.run(go_setup(&command), None).await?;
+                builder
+                    .run(go_setup(&command, programs.detects_races), None)
+                    .await?;
             }
             let Some(seed) = step.seed else {
                 return builder.run(command, Some(&dependencies)).await;
@@ -200,13 +203,18 @@ async fn run_steps(
 }
 
 /// Returns the command that prepares a submission for `go_build`, as the recipe of Go does.
-fn go_setup<'a>(go_build: &BuildCommand<'a>) -> BuildCommand<'a> {
-    let script = GO_MODULE_SCRIPT;
+fn go_setup<'a>(go_build: &BuildCommand<'a>, detects_races: bool) -> BuildCommand<'a> {
+    let mut script = GO_MODULE_SCRIPT.to_owned();
+    if detects_races {
+        script += "cd \"$1\" || exit\n";
+        script += EXEMPTIONS_SCRIPT;
+    }
+    let root = go_build.program.folder.clone().unwrap_or_default();
     let program = Program {
         dir: go_build.program.dir.clone(),
-        folder: go_build.program.folder.clone(),
-        grants: Vec::from_iter(go_build.program.folder.clone().map(Grant::Write)),
-        ..shell_program(script, Vec::new())
+        folder: Some(root.clone()),
+        grants: vec![Grant::Write(root.clone())],
+        ..shell_program(&script, vec![root.display().to_string()])
     };
     BuildCommand {
         program,

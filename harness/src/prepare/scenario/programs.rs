@@ -216,7 +216,7 @@ impl<'a> Programs<'a> {
     ) -> Program {
         let layout = self.layout;
         let spec = &layout.processes[process];
-        let program = match (self.table(process), &self.scenario.adapter) {
+        let mut program = match (self.table(process), &self.scenario.adapter) {
             (Some(table), _) if self.is_replaced(process) && version == Version::Original => {
                 self.replacement(process, table, shipped)
             }
@@ -234,6 +234,11 @@ impl<'a> Programs<'a> {
             (None, Some(adapter)) => self.expand(process, &adapter.command, &adapter.env, shipped),
             (None, None) => unreachable!("only an adapter has no [[process]]"),
         };
+        if self.detects_races && self.settings.trust.is_graded() {
+            program
+                .env
+                .push(("GORACE".to_owned(), "halt_on_error=1".to_owned()));
+        }
 
         let ports = machine.ports(layout, process);
         let address_of = |peer| machine.address(layout, process, peer);

@@ -24,7 +24,10 @@ elif test -n "$MAKE_DIR"; then
     name=$(basename "${1%.*}")
     test "$name" != main || name=$(basename "${1%/*}")
     for filter in '' "/$name"; do
-        test "$(grep -cF "$filter" "$OUT/made")" = 1 && exec cp "$(grep -F "$filter" "$OUT/made")" "$OUT/node"
+        test "$(grep -cF "$filter" "$OUT/made")" = 1 || continue
+        program=$(grep -F "$filter" "$OUT/made")
+        # A Makefile that names its compiler by a path builds without the race detector.
+        test -z "$REBUILD" || grep -q __tsan_func_entry "$program" && exec cp "$program" "$OUT/node"
     done
 fi
 
