@@ -20,6 +20,8 @@ pub struct Layers {
     pub landlock_abi: i32,
     /// Whether seccomp filters are available.
     pub seccomp: bool,
+    /// Whether programs can run as another user. This is tested only without namespaces.
+    pub can_change_user: bool,
     /// Whether `pid_max` is per PID namespace. It is the only process limit that applies to root.
     pub(crate) has_namespaced_pid_max: bool,
 }
@@ -34,19 +36,31 @@ impl Layers {
         self.namespaces && (!has_network || self.landlock_abi >= LANDLOCK_ABI_SCOPES)
     }
 
+    /// Returns whether a program can change only the files of its view, whatever their modes are.
+    #[must_use]
+    pub fn isolates_files(self) -> bool {
+        self.namespaces || self.landlock_abi >= LANDLOCK_ABI_TRUNCATE
+    }
+
+    /// Returns whether a program can signal only its own processes, whatever its user is.
+    #[must_use]
+    pub fn isolates_signals(self) -> bool {
+        self.namespaces || self.landlock_abi >= LANDLOCK_ABI_SCOPES
+    }
+
     /// Returns the names of the protections that are missing with these layers, such as
     /// `"signals"`. `docs/concepts/sandbox.md` describes each.
     #[must_use]
     pub fn gaps(self) -> Vec<&'static str> {
         let shared = !self.namespaces;
         let all = [
-            ("files", shared && self.landlock_abi < LANDLOCK_ABI_TRUNCATE),
+            ("files", !self.isolates_files()),
             ("file-metadata", shared),
             ("symbolic-links", shared),
             ("shared-memory", shared),
             ("process-list", shared),
             ("stray-processes", shared),
-            ("signals", shared && self.landlock_abi < LANDLOCK_ABI_SCOPES),
+            ("signals", !self.isolates_signals()),
             ("process-count", is_root() && !self.has_namespaced_pid_max),
             ("system-calls", !self.seccomp),
         ];

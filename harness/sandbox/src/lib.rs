@@ -9,6 +9,7 @@
 //! - `namespaces`: namespace creation, and the helper processes for a PID namespace.
 //! - `filter`: seccomp filters. `limits`: resource limits and capabilities.
 //! - `user`: a user namespace for servers that refuse root.
+//! - `account`: another user for a program, in place of namespaces.
 //! - `sys`: async-signal-safe system call wrappers.
 //! - `linux`: combines the layers. `unsupported`: a stub for other platforms.
 #![expect(
@@ -24,6 +25,7 @@ cfg_if::cfg_if! {
         target_endian = "little",
         not(feature = "portable"),
     ))] {
+        mod account;
         mod filter;
         mod layers;
         mod limits;
@@ -35,6 +37,7 @@ cfg_if::cfg_if! {
         mod user;
         mod view;
 
+        pub use account::{Impersonation, transfer_files};
         pub use linux::{IS_SUPPORTED, Sandbox};
         use linux::{path_to_cstring, write_kernel_file};
         pub use namespaces::{ForkResult, InitProcess};
@@ -45,7 +48,7 @@ cfg_if::cfg_if! {
         #[expect(dead_code, reason = "nothing is enforced")]
         mod view;
 
-        pub use unsupported::{IS_SUPPORTED, Sandbox};
+        pub use unsupported::{IS_SUPPORTED, Impersonation, Sandbox, transfer_files};
     }
 }
 
@@ -71,6 +74,9 @@ pub struct Policy {
     /// Whether the program runs as `nobody` if this process is root. The program stays root if user
     /// namespaces are unavailable.
     pub is_unprivileged: bool,
+    /// The user and group ID that the program has on the host, if not that of this process. It
+    /// needs [`Layers::can_change_user`].
+    pub host_user: Option<u32>,
     /// Whether extended attributes and the setuid and setgid bits are unavailable.
     pub has_plain_files: bool,
     /// Limit on the private writable memory of each process, in bytes (`RLIMIT_DATA`).
@@ -80,6 +86,6 @@ pub struct Policy {
 }
 
 fn is_root() -> bool {
-    // SAFETY: `getuid` takes no arguments and cannot fail.
-    unsafe { libc::getuid() == 0 }
+    // SAFETY: `geteuid` takes no arguments and cannot fail.
+    unsafe { libc::geteuid() == 0 }
 }

@@ -16,6 +16,14 @@ const MIN_FILE_LIMIT_BYTES: u64 = 1 << 30;
 /// and Landlock still restrict access.
 const CAP_DAC_OVERRIDE: u32 = 1;
 
+/// `CAP_CHOWN`, `CAP_DAC_OVERRIDE`, `CAP_FOWNER` and `CAP_KILL`.
+const SUPERVISOR_CAPABILITIES: u32 = 0b10_1011;
+
+/// Returns whether this process can clean up the files and the processes of another user.
+pub(crate) fn can_supervise_users() -> bool {
+    sys::capget().is_ok_and(|[low, _]| !low.effective & SUPERVISOR_CAPABILITIES == 0)
+}
+
 /// Pairs of an `RLIMIT_*` resource and its limit.
 #[derive(Debug)]
 pub(crate) struct ResourceLimits([(i64, u64); 5]);
@@ -68,7 +76,9 @@ fn host_thread_count() -> Option<u64> {
 }
 
 /// Drops capabilities, sets `no_new_privs`, and marks all descriptors above 2 close-on-exec.
-pub(crate) fn drop_privileges() -> io::Result<()> {
+///
+/// Also becomes `host_user`. Unless `ignores_modes` is true, the modes of files then apply.
+pub(crate) fn drop_privileges(host_user: Option<u32>, ignores_modes: bool) -> io::Result<()> {
     sys::set_no_new_privs()?;
     sys::set_cloexec_from(3);
     // Drop the bounding set. Otherwise root gains capabilities on exec, which re-enables ASLR. The
@@ -80,12 +90,21 @@ pub(crate) fn drop_privileges() -> io::Result<()> {
         }
     }
 
+    if let Some(user) = host_user {
+        crate::account::become_user(user)?;
+    }
+
     let [low, _high] = sys::capget()?;
-    let kept = low.permitted & (1 << CAP_DAC_OVERRIDE);
+    let kept = low.permitted & (u32::from(ignores_modes) << CAP_DAC_OVERRIDE);
+    let inheritable = if host_user.is_some() { kept } else { 0 };
     let new_low = CapabilitySets {
         effective: kept,
         permitted: kept,
-        inheritable: 0,
+        inheritable,
     };
-    sys::capset([new_low, CapabilitySets::default()])
+    sys::capset([new_low, CapabilitySets::default()])?;
+    if inheritable != 0 {
+        sys::raise_ambient_capability(CAP_DAC_OVERRIDE)?;
+    }
+    Ok(())
 }

@@ -10,7 +10,7 @@ use std::process::Command;
 use std::sync::OnceLock;
 
 use crate::layers::LANDLOCK_ABI_REFER;
-use crate::user::UserNamespace;
+use crate::user::{NOBODY, UserNamespace};
 use crate::{
     ForkResult, Layers, Policy, View, filter, limits, lookup, mounts, namespaces, ruleset, sys,
 };
@@ -27,6 +27,9 @@ pub struct Sandbox {
     working_dir: CString,
     limits: Option<limits::ResourceLimits>,
     user: Option<UserNamespace>,
+    host_user: Option<u32>,
+    /// Whether the program may use any file of its view, such as a toolchain in `/root`.
+    ignores_modes: bool,
     ruleset: Option<ruleset::Ruleset>,
     filters: Vec<seccompiler::BpfProgram>,
     allows_unix_sockets: bool,
@@ -40,8 +43,10 @@ impl Sandbox {
     /// Fails if the kernel rejects the ruleset, seccompiler does not support the architecture, or
     /// a failed [`lookup`] may have left the view incomplete.
     pub fn new(policy: &Policy, layers: Layers) -> io::Result<Self> {
-        let needs_user_namespace =
-            policy.is_unprivileged && !policy.is_traced && (crate::is_root() || !layers.namespaces);
+        let needs_user_namespace = policy.is_unprivileged
+            && policy.host_user.is_none()
+            && !policy.is_traced
+            && (crate::is_root() || !layers.namespaces);
         let denies_tmp = !layers.namespaces && layers.landlock_abi > 0;
 
         let sandbox = Self {
@@ -54,6 +59,8 @@ impl Sandbox {
             working_dir: path_to_cstring(&policy.working_dir),
             limits: Some(limits::ResourceLimits::new(policy, layers)),
             user: needs_user_namespace.then(UserNamespace::new),
+            host_user: policy.host_user,
+            ignores_modes: policy.host_user.is_none() || layers.isolates_files(),
             ruleset: ruleset::Ruleset::for_program(policy, layers).map_err(io::Error::other)?,
             filters: filter::build_filters(policy, layers).map_err(io::Error::other)?,
             tmp_entries: denies_tmp.then(|| policy.view.entries_of("/tmp".as_ref())),
@@ -72,6 +79,8 @@ impl Sandbox {
             working_dir: path_to_cstring(working_dir),
             limits: None,
             user: (!is_traced).then(UserNamespace::new),
+            host_user: None,
+            ignores_modes: true,
             ruleset: None,
             filters: Vec::new(),
             allows_unix_sockets: true,
@@ -151,6 +160,9 @@ impl Sandbox {
                 // SAFETY: this runs in a forked child, which then only confines itself and execs.
                 unsafe { namespaces.enter_as_child() }?;
             }
+            if let Some(user) = self.host_user {
+                sys::set_owner_of_pipes(user)?;
+            }
             self.confine()
         };
         // SAFETY: the closure only makes raw system calls, which are async-signal-safe.
@@ -211,7 +223,7 @@ impl Sandbox {
             let _ = user.enter(&proc_dir);
         }
 
-        limits::drop_privileges()?;
+        limits::drop_privileges(self.host_user, self.ignores_modes)?;
         if let Some(ruleset) = &self.ruleset {
             ruleset.apply()?;
         }
@@ -255,10 +267,22 @@ impl Layers {
         };
 
         // Try twice, so that a momentary lack of resources does not weaken the sandbox.
-        [with_namespaces, with_seccomp, landlock_only]
+        let is_usable = |layers: &Self| (0..2).any(|_| layers.is_usable());
+        let layers = [with_namespaces, with_seccomp, landlock_only]
             .into_iter()
-            .find(|layers| (0..2).any(|_| layers.is_usable()))
-            .unwrap_or_default()
+            .find(is_usable)
+            .unwrap_or_default();
+
+        let with_user = Self {
+            can_change_user: true,
+            ..layers
+        };
+        let needs_user = !layers.namespaces && crate::is_root() && limits::can_supervise_users();
+        if needs_user && is_usable(&with_user) {
+            with_user
+        } else {
+            layers
+        }
     }
 
     /// Returns whether a child process can confine itself with these layers.
@@ -270,6 +294,7 @@ impl Layers {
             is_traced: false,
             has_plain_files: false,
             is_unprivileged: false,
+            host_user: self.can_change_user.then_some(NOBODY),
             max_memory_bytes: u64::MAX,
             max_file_bytes: 0,
         };

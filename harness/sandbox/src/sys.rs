@@ -374,3 +374,65 @@ pub(crate) fn landlock_restrict_self(ruleset: BorrowedFd<'_>) -> io::Result<()> 
     // SAFETY: the call takes no pointers.
     unsafe { syscall!(SYS_landlock_restrict_self, ruleset.as_raw_fd(), 0) }.map(drop)
 }
+
+/// Keeps changes of the user ID, and `access`, from dropping capabilities.
+pub(crate) fn keep_capabilities() -> io::Result<()> {
+    let bits = libc::SECBIT_NO_SETUID_FIXUP;
+    // SAFETY: this option takes no pointers.
+    unsafe { syscall!(SYS_prctl, libc::PR_SET_SECUREBITS, bits) }.map(drop)
+}
+
+/// Lets a permitted and inheritable capability survive `execve` for a user other than root.
+pub(crate) fn raise_ambient_capability(capability: u32) -> io::Result<()> {
+    let raise = libc::PR_CAP_AMBIENT_RAISE;
+    // SAFETY: this option takes no pointers.
+    unsafe { syscall!(SYS_prctl, libc::PR_CAP_AMBIENT, raise, capability, 0, 0) }.map(drop)
+}
+
+/// Leaves all supplementary groups.
+pub(crate) fn clear_groups() -> io::Result<()> {
+    // SAFETY: an empty list is not read.
+    unsafe { syscall!(SYS_setgroups, 0, 0) }.map(drop)
+}
+
+/// Sets the user and group IDs of this thread alone. The file system IDs follow `real`, and the
+/// saved IDs follow `effective`.
+pub(crate) fn set_ids(real: u32, effective: u32) -> io::Result<()> {
+    // SAFETY: these calls take no pointers.
+    unsafe {
+        syscall!(SYS_setresgid, real, effective, effective)?;
+        syscall!(SYS_setresuid, real, effective, effective)?;
+        syscall!(SYS_setfsgid, real)?;
+        syscall!(SYS_setfsuid, real).map(drop)
+    }
+}
+
+/// Runs a change of IDs, and restores the `PR_SET_PDEATHSIG` that the kernel clears with it.
+pub(crate) fn keeping_death_signal(change: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+    let mut signal: c_int = 0;
+    // SAFETY: `signal` is writable, and outlives the call.
+    unsafe { syscall!(SYS_prctl, libc::PR_GET_PDEATHSIG, &raw mut signal) }?;
+    change()?;
+    // SAFETY: this option takes no pointers.
+    unsafe { syscall!(SYS_prctl, libc::PR_SET_PDEATHSIG, signal) }.map(drop)
+}
+
+/// Makes `id` the owner and the group of a file, which may be opened with `O_PATH`.
+pub(crate) fn set_owner(file: BorrowedFd<'_>, id: u32) -> io::Result<()> {
+    let fd = file.as_raw_fd();
+    // SAFETY: the path is a C string.
+    unsafe { syscall!(SYS_fchownat, fd, c"".as_ptr(), id, id, libc::AT_EMPTY_PATH) }.map(drop)
+}
+
+/// Gives the standard streams that are pipes to the user `id`, who can then open `/dev/stdout`.
+pub(crate) fn set_owner_of_pipes(id: u32) -> io::Result<()> {
+    for fd in 0..3 {
+        // SAFETY: these calls take no pointers, and close no descriptor.
+        unsafe {
+            if syscall!(SYS_fcntl, fd, libc::F_GETPIPE_SZ).is_ok() {
+                syscall!(SYS_fchown, fd, id, id)?;
+            }
+        }
+    }
+    Ok(())
+}

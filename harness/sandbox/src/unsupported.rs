@@ -47,3 +47,25 @@ impl Layers {
         Self::default()
     }
 }
+
+/// Never exists, because this platform cannot change a program's user.
+#[derive(Debug)]
+pub enum Impersonation {}
+
+impl Impersonation {
+    /// Stands for the function on Linux.
+    ///
+    /// # Errors
+    /// Always fails on this platform.
+    pub fn start(_user: u32) -> io::Result<Self> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+}
+
+/// Stands for the function on Linux.
+///
+/// # Errors
+/// Always fails on this platform.
+pub fn transfer_files(_path: &Path, _from: u32, _to: u32) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}

@@ -11,7 +11,7 @@ use crate::namespaces::with_dumpable;
 use crate::sys;
 
 /// The user and group ID of `nobody`.
-const NOBODY: u32 = 65534;
+pub(crate) const NOBODY: u32 = 65534;
 
 /// The precomputed ID mappings of a user namespace in which the current user is not root.
 #[derive(Debug)]

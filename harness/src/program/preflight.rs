@@ -12,6 +12,7 @@ use workloads::event::StartError;
 
 use super::executable::{is_executable_format, suggest_shebang};
 use super::file_head::{HEAD_BYTES, read_head};
+use super::sandbox_policy::{host_user, is_in_search_path};
 use super::shims::is_broken_shim;
 use super::{Program, Shebang, is_executable_file};
 use crate::os::dir_entries;
@@ -27,7 +28,7 @@ impl Program {
             return Err(StartError::NotInPath { name });
         }
 
-        check_tool(&file)?;
+        check_tool(&file, settings)?;
         match fs::metadata(&file) {
             Err(error) => Err(diagnose_metadata_error(file, &error)),
             Ok(metadata) if metadata.is_dir() => Err(StartError::IsDirectory { file }),
@@ -38,8 +39,8 @@ impl Program {
 }
 
 /// Checks that programs get the same tool from `file` as the user's shell does.
-pub(crate) fn check_tool(file: &Path) -> Result<(), StartError> {
-    if is_broken_shim(file) {
+pub(crate) fn check_tool(file: &Path, settings: &Settings) -> Result<(), StartError> {
+    if is_broken_shim(file) && is_in_search_path(file, settings) {
         let reason = format!(
             "the shim {} selects no installed version here. Run it to see why, or put the \
              directory of a real runtime first in PATH",
@@ -47,7 +48,7 @@ pub(crate) fn check_tool(file: &Path) -> Result<(), StartError> {
         );
         return Err(StartError::HostSetup { reason });
     }
-    Ok(())
+    host_user::check_access(file, settings)
 }
 
 fn diagnose_metadata_error(file: PathBuf, error: &io::Error) -> StartError {
@@ -131,6 +132,6 @@ fn check_format(file: &Path, settings: &Settings) -> Result<(), StartError> {
         None if shebang.has_crlf => Err(StartError::CrlfLineEndings { file }),
         None => shebang
             .locate(settings)
-            .map_or(Ok(()), |interpreter| check_tool(&interpreter)),
+            .map_or(Ok(()), |interpreter| check_tool(&interpreter, settings)),
     }
 }

@@ -2,8 +2,9 @@
 //! disk space. The worker applies the limits of single runs. These hold even if it fails to.
 
 use std::cell::LazyCell;
+use std::fs::{self, Permissions};
 use std::io;
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
@@ -21,7 +22,7 @@ use crate::os::configure_pre_exec;
 use crate::prepare::build::{GoCaches, private_cache};
 use crate::prepare::custom_model;
 use crate::program::fingerprint::binary_hash;
-use crate::program::sandbox_policy::{Trust, WorkerAccess};
+use crate::program::sandbox_policy::{Trust, WorkerAccess, host_user};
 use crate::program::settings::WorkerSettings;
 use crate::program::{Settings, require_utf8_dirs, sandbox_policy};
 use crate::run::auth_tag;
@@ -75,6 +76,7 @@ pub(super) struct Confinement {
     cgroup: Option<Cgroup>,
     /// The cache of built programs, if it ends with the worker.
     temporary_cache: Option<PathBuf>,
+    host_user: Option<u32>,
     _scratch: WorkDirs,
 }
 
@@ -83,6 +85,12 @@ impl Drop for Confinement {
         if let Some(cache) = &self.temporary_cache {
             // Files that cannot be deleted only waste space.
             let _ = remove_tree(cache);
+        }
+        // The next worker in this slot has the same user.
+        if let Some(user) = self.host_user {
+            for dir in &self.own_dirs {
+                let _ = sandbox::transfer_files(dir, user, 0);
+            }
         }
     }
 }
@@ -97,14 +105,11 @@ impl Confinement {
     ) -> io::Result<Self> {
         require_utf8_dirs(&access.writable)?;
         let scratch = WorkDirs::acquire_empty(settings)?;
-        let worker = WorkerSettings {
-            scratch_dir: scratch.root().to_owned(),
-            cache_dir: private_cache(&(&access.readable, &access.uploads))?,
-            binary_hash: binary_hash(settings).ok().map(Into::into),
-            models: custom_model::build_approved(settings),
-            key: auth_tag::secret_key(settings),
-            privileges: machine::privileges(settings),
-        };
+        let worker = worker_settings(access, &scratch, settings)?;
+        let parent_settings = settings.clone();
+        settings.set_variables(sandbox_policy::current_environment(settings));
+        settings.trust = Trust::Graded;
+        settings.worker = Some(worker.clone());
 
         let mut access = access.clone();
         access
@@ -118,7 +123,7 @@ impl Confinement {
         if let Ok(dir) = port_lock_dir() {
             access.writable.push(dir);
         }
-        if let Some(caches) = GoCaches::shared() {
+        if let Some(caches) = GoCaches::shared(settings) {
             access.writable.extend([caches.build, caches.modules]);
         }
 
@@ -129,9 +134,9 @@ impl Confinement {
         command.env("TMPDIR", scratch.root());
         configure_pre_exec(command);
         let cgroup = Cgroup::create(command, max_memory_bytes)?;
-        access.confine(command, settings)?;
+        access.confine(command, &parent_settings)?;
 
-        let confinement = Self {
+        Ok(Self {
             remaining_time: STARTUP_LIMIT,
             poll_count: 0,
             max_memory_bytes,
@@ -143,13 +148,9 @@ impl Confinement {
             cgroup,
             // A class would otherwise leave the builds of all its students.
             temporary_cache: (!access.uploads.is_empty()).then(|| worker.cache_dir.clone()),
+            host_user: worker.host_user,
             _scratch: scratch,
-        };
-
-        settings.set_variables(sandbox_policy::current_environment(settings));
-        settings.trust = Trust::Graded;
-        settings.worker = Some(worker);
-        Ok(confinement)
+        })
     }
 
     /// Sets the deadline for a step that starts now, and that the worker ends after `limit`.
@@ -256,6 +257,38 @@ impl Confinement {
     }
 }
 
+/// Chooses the directories and the user of a worker, and collects what it cannot find out itself.
+fn worker_settings(
+    access: &WorkerAccess,
+    scratch: &WorkDirs,
+    settings: &Settings,
+) -> io::Result<WorkerSettings> {
+    let layers = settings.layers.unwrap_or_default();
+    let has_own_user = access.needs_own_user && layers.can_change_user;
+    // That user may be unable to enter the home directory.
+    let cache_dir = if has_own_user && !layers.isolates_files() {
+        host_user::open_work_root("")?;
+        let dir = scratch.root().join("cache");
+        fs::create_dir(&dir)?;
+        for dir in [scratch.root(), &dir] {
+            fs::set_permissions(dir, Permissions::from_mode(0o755))?;
+        }
+        dir
+    } else {
+        private_cache(&(&access.readable, &access.uploads))?
+    };
+
+    Ok(WorkerSettings {
+        scratch_dir: scratch.root().to_owned(),
+        cache_dir,
+        host_user: has_own_user.then(|| host_user::FIRST_ID + scratch.slot_number()),
+        binary_hash: binary_hash(settings).ok().map(Into::into),
+        models: custom_model::build_approved(settings),
+        key: auth_tag::secret_key(settings),
+        privileges: machine::privileges(settings),
+    })
+}
+
 /// Returns the resident memory of a worker and all of its descendants.
 fn total_resident_bytes(worker: Pid, processes: &ProcessTable) -> u64 {
     let descendant_bytes: u64 = processes
@@ -282,11 +315,11 @@ mod tests {
             Confinement::new(&mut Command::new("true"), &access, &mut settings).unwrap();
         confinement.max_disk_bytes = 150 << 10;
 
-        std::fs::write(results.path().join("log"), [1; 100 << 10]).unwrap();
+        fs::write(results.path().join("log"), [1; 100 << 10]).unwrap();
         assert!(!confinement.exceeds_disk_limit());
 
         let scratch_file = settings.worker.unwrap().scratch_dir.join("data");
-        std::fs::write(scratch_file, [1; 100 << 10]).unwrap();
+        fs::write(scratch_file, [1; 100 << 10]).unwrap();
         assert!(confinement.exceeds_disk_limit());
     }
 }

@@ -41,7 +41,7 @@ pub(crate) fn run(output: &Output) -> Result<Exit, FatalError> {
     rows.extend(probe_orphan_cleanup());
     rows.push(row("open files", &probe_open_file_limit()));
 
-    let mut settings = LimitFlags::defaults()?.init_sandbox(&[])?;
+    let mut settings = LimitFlags::without_arguments()?.init_sandbox(&[])?;
     settings.trust = Trust::Graded;
     let mut executor = Executor::new(RunLimits::default(), None, *output, &settings)?;
     for (program, package) in INTERPRETERS {

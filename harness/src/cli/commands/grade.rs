@@ -26,7 +26,7 @@ use crate::grade::layout::SubmissionLayout;
 use crate::grade::worker::{GivenProgram, GradeTask, given_access, grade_all, submission_access};
 use crate::grade::{GradeTarget, SuiteSource, most_relevant_run, unprepared_grade};
 use crate::prepare::{BuildOptions, PrepareError, is_project};
-use crate::program::sandbox_policy::{WorkerAccess, is_shared};
+use crate::program::sandbox_policy::{WorkerAccess, is_shared, require_protected_grader};
 use crate::program::{Program, Settings};
 use crate::run::store::{DEFAULT_STORE_DIR, result_dir};
 use crate::workers::Executor;
@@ -186,6 +186,10 @@ pub(crate) fn run(
     let suite = source.load(settings)?;
     let program = args.to_program(&suite);
     args.validate(program.as_ref(), settings)?;
+    if args.is_autograder() || (args.all.is_some() && !args.dry_run) {
+        require_protected_grader(settings)
+            .map_err(|error| FatalError::new(Exit::Config, error.to_string()))?;
+    }
 
     // With a fixed default, a student sees the score that the teacher will, and a class resumes.
     let seed = args.program.seed.unwrap_or(Seed(1));
@@ -247,6 +251,7 @@ fn grade_program(
     let mut live = LiveGrade::start(suite, reports, output)?;
     let document = match access {
         Ok(mut access) => {
+            access.needs_own_user = args.is_autograder();
             access.writable.push(dir.clone());
             let task = GradeTask {
                 suite: source,

@@ -26,6 +26,7 @@ use workloads::Event;
 use super::executor::Driver;
 use super::{NodeReport, RunSpec, StopHandle, WorkDirs};
 use crate::program::diagnose::stop_reason;
+use crate::program::sandbox_policy::host_user;
 use crate::supervisor::{OutputSegment, traced_process};
 use backend::VirtualBackend;
 pub(crate) use stacks::find_hang;
@@ -81,6 +82,7 @@ pub(crate) async fn run(
         .engine(usize::MAX, Some(MAX_LINES_PER_VIRTUAL_SECOND))
         .with_event_batches(backend.probes.debugger.is_none());
     let files = spec.open_files(&|node| backend.work_dir(node).to_owned())?;
+    let _tracer = host_user::impersonate(spec.settings)?;
     let mut driver = Driver::start(engine, backend, files, sink);
     let compute_limits = stop.cancellation.limits.compute_limits(&spec.plan.options);
     driver.run(stop, compute_limits).await;

@@ -32,6 +32,7 @@ pub(crate) struct WorkDirs {
 
 /// A directory that no other run uses while this value exists.
 struct Slot {
+    number: u32,
     path: PathBuf,
     _lock: File,
 }
@@ -95,6 +96,11 @@ impl WorkDirs {
         &self.slot.path
     }
 
+    /// Returns a number below 100 that no concurrent run of this user has.
+    pub(crate) fn slot_number(&self) -> u32 {
+        self.slot.number
+    }
+
     /// Deletes the largest files down to [`MAX_KEPT_BYTES`], and lists them in `run_dir`.
     pub(crate) fn trim(&self, run_dir: &Path) {
         trim_to_size(self.root(), &[], MAX_KEPT_BYTES);
@@ -156,7 +162,11 @@ fn lock_free_slot(root: &Path) -> io::Result<Slot> {
 
         // Remove the leftovers of a killed run. If that fails, skip this slot.
         if remove_tree(&path).is_ok() {
-            return Ok(Slot { path, _lock: lock });
+            return Ok(Slot {
+                number,
+                path,
+                _lock: lock,
+            });
         }
     }
 

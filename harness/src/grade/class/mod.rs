@@ -209,6 +209,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
 
         let mut access = suite_access(&self.template, &entry.options, &entry.args, settings);
         access.hidden = vec![self.location.clone(), self.dir.clone()];
+        access.needs_own_user = true;
         access.writable.push(dir.clone());
         for upload in &entry.uploads {
             if let Ok(path) = std::path::absolute(upload.path()) {

@@ -9,6 +9,7 @@ use super::{GradeTask, Prepared, Subject};
 use crate::grade::layout::SubmissionLayout;
 use crate::grade::{GradeTarget, SuiteSource};
 use crate::prepare::{BuildOptions, PrepareError, Workspace, run_in_place};
+use crate::program::sandbox_policy::host_user;
 use crate::program::{Program, join_entry};
 use crate::supervisor::cancellation::RunLimits;
 
@@ -32,7 +33,10 @@ impl Project<'_> {
         limits: RunLimits,
     ) -> Result<Prepared, PrepareError> {
         let workspace = &self.workspace;
-        let unchanged_dir = self.original.filter(|dir| workspace.is_exact_copy_of(dir));
+        let may_use_original = !host_user::obeys_modes(&workspace.settings);
+        let unchanged_dir = self
+            .original
+            .filter(|dir| may_use_original && workspace.is_exact_copy_of(dir));
         let mut target = GradeTarget {
             program: None,
             dir: Some(unchanged_dir.unwrap_or(&workspace.root).to_owned()),

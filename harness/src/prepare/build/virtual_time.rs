@@ -10,7 +10,7 @@ use workloads::event::ExitStatus;
 
 use super::command::{BuildCommand, CommandEnd};
 use super::error::CommandError;
-use crate::program::sandbox_policy::{SandboxFactory, path_aliases};
+use crate::program::sandbox_policy::{SandboxFactory, host_user, path_aliases};
 use crate::supervisor::traced_process::{exceeded_limit, exit_status, spawn};
 
 /// The CPU time after which a command that makes no system call is preempted.
@@ -59,6 +59,7 @@ async fn run_in_world(command: &BuildCommand<'_>, world: &mut World) -> Result<(
         command.settings,
     )
     .with_tracer(world.stub_directory().as_deref(), &world.socket_hubs());
+    let _tracer = host_user::impersonate(command.settings)?;
     let start_error = spawn(world, NODE, &factory, logs_dir).err();
     world.close_stdin(NODE);
 

@@ -148,7 +148,7 @@ impl Recipe {
     /// Checks that `tool` is in `PATH`.
     fn check_tool(&self, tool: &Path, settings: &Settings) -> Result<(), PrepareError> {
         if let Some(file) = find_in_path(tool, Path::new("/"), settings) {
-            return check_tool(&file).map_err(|error| {
+            return check_tool(&file, settings).map_err(|error| {
                 PrepareError::new(PrepareErrorKind::MachineFailed, error.to_string())
             });
         }

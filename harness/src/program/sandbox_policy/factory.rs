@@ -9,9 +9,9 @@ use sandbox::{Access, Policy, Sandbox, View};
 use workloads::event::{ResourceLimit, StartError};
 
 use super::shadow_memory::has_shadow_memory;
-use super::{disk_limit_bytes, files, is_within, memory_limit_bytes};
+use super::{disk_limit_bytes, files, host_user, is_within, memory_limit_bytes};
 use crate::os;
-use crate::program::{Program, Settings};
+use crate::program::{Grant, Program, Settings};
 
 /// A factory for the sandboxes of the nodes of one program.
 pub(crate) struct SandboxFactory {
@@ -20,6 +20,8 @@ pub(crate) struct SandboxFactory {
     /// The file system view that all nodes share, or `None` if the sandbox is disabled.
     view: Option<View>,
     is_traced: bool,
+    /// The sockets of the tracer.
+    hubs: Vec<PathBuf>,
     /// Whether a sanitizer reserves more memory than any limit of the kernel would allow.
     has_shadow_memory: bool,
 }
@@ -37,6 +39,7 @@ impl SandboxFactory {
             settings: settings.clone(),
             program: program.clone(),
             is_traced: false,
+            hubs: Vec::new(),
             has_shadow_memory: has_shadow_memory(&program.bin),
         }
     }
@@ -61,6 +64,7 @@ impl SandboxFactory {
             view.set_access(Access::Read, stubs_dir);
             view.set_access(Access::Device, hubs);
         }
+        self.hubs = hubs.to_vec();
         self.is_traced = true;
         self
     }
@@ -75,6 +79,7 @@ impl SandboxFactory {
             },
             view: self.view.clone(),
             settings: self.settings.clone(),
+            hubs: Vec::new(),
             ..*self
         }
     }
@@ -134,12 +139,15 @@ impl SandboxFactory {
             }
         }
 
+        self.hand_over_files(node_dir)?;
+
         let policy = Policy {
             view,
             working_dir: directory,
             has_network: dir.is_some() && !self.is_traced && !self.program.is_offline,
             is_traced: self.is_traced,
             is_unprivileged,
+            host_user: host_user::id(&self.settings),
             has_plain_files: self.settings.trust.is_graded(),
             max_file_bytes: disk_limit_bytes(&self.settings),
             max_memory_bytes: if self.has_shadow_memory {
@@ -149,6 +157,33 @@ impl SandboxFactory {
             },
         };
         Sandbox::new(&policy, layers).map(Some)
+    }
+
+    /// If the program runs as another user, gives that user what it may write.
+    fn hand_over_files(&self, node_dir: &Path) -> io::Result<()> {
+        let Some(user) = host_user::id(&self.settings) else {
+            return Ok(());
+        };
+        let program = &self.program;
+        let mut writable = vec![node_dir];
+        writable.extend(program.dir.as_deref());
+        writable.extend(program.private_dir.as_deref());
+        writable.extend(self.hubs.iter().map(PathBuf::as_path));
+        let mut readable = Vec::from_iter(program.folder.as_deref());
+        for grant in &program.grants {
+            match grant {
+                Grant::Write(dir) => writable.push(dir),
+                other => readable.push(other.path()),
+            }
+        }
+
+        for path in &writable {
+            sandbox::transfer_files(path, 0, user)?;
+        }
+        for path in writable.iter().chain(&readable) {
+            host_user::check_access(path, &self.settings).map_err(io::Error::other)?;
+        }
+        Ok(())
     }
 
     /// Returns the sandbox that an unprivileged program needs even with `--sandbox off`.

@@ -355,8 +355,8 @@ pub(crate) fn work_root(settings: &Settings) -> PathBuf {
     }
 }
 
-fn shared_work_root() -> PathBuf {
-    format!("/tmp/splitbrain-{}", nix::unistd::getuid()).into()
+pub(super) fn shared_work_root() -> PathBuf {
+    format!("/tmp/splitbrain-{}", nix::unistd::geteuid()).into()
 }
 
 /// Creates `dir` with mode 0700 if it is missing, and checks that the current user owns it.
@@ -367,7 +367,7 @@ pub(crate) fn create_private_dir(dir: PathBuf) -> io::Result<PathBuf> {
     }
 
     let metadata = fs::symlink_metadata(&dir)?;
-    if metadata.is_dir() && metadata.uid() == nix::unistd::getuid().as_raw() {
+    if metadata.is_dir() && metadata.uid() == nix::unistd::geteuid().as_raw() {
         return Ok(dir);
     }
     let message = format!(

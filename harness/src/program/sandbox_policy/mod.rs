@@ -9,6 +9,7 @@ mod env_vars;
 mod factory;
 mod files;
 mod grading;
+pub(crate) mod host_user;
 mod python;
 mod shadow_memory;
 mod worker;
@@ -16,6 +17,7 @@ mod worker;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
+use nix::sys::stat::{Mode, umask};
 use results::document::{SandboxInfo, SandboxLevel};
 use results::quote::shell_quote;
 use sandbox::Layers;
@@ -79,6 +81,8 @@ pub(crate) struct SandboxFlags {
 enum SandboxMode {
     /// Use every protection that this machine supports.
     Auto,
+    /// Like auto, but grade submissions even if they could forge their results.
+    Partial,
     /// Require a full sandbox.
     On,
     /// Run programs with your permissions.
@@ -96,6 +100,12 @@ pub(crate) enum SandboxFlagsError {
         gaps.join(", ")
     )]
     PartialSandbox { gaps: Vec<&'static str> },
+    #[error(
+        "the sandbox on this machine cannot keep a submission from {0}.\n\
+         Run `splitbrain doctor` to see what it lacks, or grade as root in a Linux container. To \
+         accept the risk, pass --sandbox partial"
+    )]
+    ExposedGrader(&'static str),
 }
 
 /// Parses the argument of `--sandbox-read`.
@@ -167,11 +177,29 @@ impl SandboxFlags {
     }
 }
 
+/// Checks that submissions cannot interfere with their grader, unless the user accepts that.
+pub(crate) fn require_protected_grader(settings: &Settings) -> Result<(), SandboxFlagsError> {
+    let layers = settings.layers.unwrap_or_default();
+    if settings.flags.sandbox != SandboxMode::Auto || layers.can_change_user {
+        Ok(())
+    } else if !layers.isolates_files() {
+        Err(SandboxFlagsError::ExposedGrader("changing the results"))
+    } else if !layers.isolates_signals() {
+        Err(SandboxFlagsError::ExposedGrader("killing the grader"))
+    } else {
+        Ok(())
+    }
+}
+
 /// Raises the open file limit of this process, and hides its memory from sandboxed programs.
 pub(crate) fn prepare_process(settings: &Settings) -> std::io::Result<()> {
     os::raise_open_file_limit();
     if settings.layers.is_some() {
         os::set_non_dumpable()?;
+    }
+    if host_user::obeys_modes(settings) {
+        // Programs must be able to read their copies, but not to change the results.
+        umask(Mode::S_IWGRP | Mode::S_IWOTH);
     }
     Ok(())
 }
@@ -207,7 +235,12 @@ pub(crate) fn format_flags(settings: &Settings) -> String {
 
 /// Describes the active sandbox, for verdict documents.
 pub(crate) fn current_sandbox_info(has_network: bool, settings: &Settings) -> SandboxInfo {
-    describe_layers(settings.layers.unwrap_or_default(), has_network)
+    let mut info = describe_layers(settings.layers.unwrap_or_default(), has_network);
+    if host_user::id(settings).is_some() {
+        info.sandbox_open
+            .retain(|gap| gap != "signals" && gap != "process-count");
+    }
+    info
 }
 
 /// Returns the sandbox level that `layers` provide, and the resources that they do not isolate.

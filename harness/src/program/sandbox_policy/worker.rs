@@ -27,6 +27,8 @@ pub(crate) struct WorkerAccess {
     pub(crate) writable: Vec<PathBuf>,
     /// Directories that stay hidden even if they are next to one of the programs.
     pub(crate) hidden: Vec<PathBuf>,
+    /// Whether the programs run as another user where that replaces namespaces.
+    pub(crate) needs_own_user: bool,
 }
 
 impl WorkerAccess {

@@ -97,6 +97,7 @@ fn read_only_sandbox(shim: &Path, cwd: &Path, scratch: &Path) -> io::Result<Sand
         has_network: false,
         is_traced: false,
         is_unprivileged: false,
+        host_user: None,
         has_plain_files: true,
         max_memory_bytes: u64::MAX,
         max_file_bytes: 0,

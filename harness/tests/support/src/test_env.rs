@@ -119,6 +119,8 @@ impl TestEnv {
             .env("PATH", &self.path)
             .env("ROOT", repo_root())
             .env("FIXTURES", fixtures_dir())
+            // Classes must also be graded on a machine with a weak sandbox.
+            .env("SPLITBRAIN_SANDBOX", "partial")
             .env("COLUMNS", "80");
         command
     }

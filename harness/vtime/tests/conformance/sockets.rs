@@ -23,6 +23,7 @@ pub(crate) fn confine(world: &mut World, directory: &Path, layers: Layers) -> Sa
         working_dir: directory.to_owned(),
         has_network: false,
         is_traced: true,
+        host_user: None,
         has_plain_files: false,
         is_unprivileged: true,
         max_memory_bytes: u64::MAX,

@@ -15,7 +15,7 @@ use sandbox::lookup;
 use super::go_module::GoModule;
 use super::{Download, Manifests, PendingBuild};
 use crate::program::environment::env_var;
-use crate::program::sandbox_policy::cache_dir;
+use crate::program::sandbox_policy::{cache_dir, host_user};
 use crate::program::{Grant, Settings, find_in_path};
 
 const SCRIPT: &str = include_str!("scripts/go.sh");
@@ -37,7 +37,10 @@ pub(crate) struct GoCaches {
 
 impl GoCaches {
     /// Returns the caches of this user, or `None` if they cannot be created.
-    pub(crate) fn shared() -> Option<Self> {
+    pub(crate) fn shared(settings: &Settings) -> Option<Self> {
+        if host_user::obeys_modes(settings) {
+            return Self::create(&host_user::open_work_root("go").ok()?, None).ok();
+        }
         let own_modules = match env::var_os("GOMODCACHE") {
             Some(dir) => Some(PathBuf::from(dir)),
             None => env::home_dir().map(|home| home.join("go/pkg/mod")),
@@ -85,7 +88,7 @@ impl GoCaches {
 
 impl PendingBuild<'_> {
     pub(super) async fn provide_go(&mut self, manifests: &Manifests, dir: &Path) -> io::Result<()> {
-        let caches = match GoCaches::shared() {
+        let caches = match GoCaches::shared(self.settings) {
             Some(caches) => caches,
             None => GoCaches::create(self.downloads_dir, None)?,
         };

@@ -176,8 +176,13 @@ impl<'a> PendingBuild<'a> {
             grants: download.grants,
             ..shell_program(download.script, download.args)
         };
+        // The user of a submission must own nothing in the shared caches.
+        let mut settings = self.settings.clone();
+        if let Some(worker) = &mut settings.worker {
+            worker.host_user = None;
+        }
         let command = BuildCommand {
-            settings: self.settings,
+            settings: &settings,
             program,
             name: "download",
             logs_dir: &logs,
