@@ -313,6 +313,7 @@ impl<'a> Engine<'a> {
             Input::DiskFault(node, hit) => self.on_disk_hit(node, hit),
             Input::File(check, contents) => self.final_checks.on_file(cx, nodes, check, &contents),
             Input::Stall(node, duration_ns) => self.on_stall(node, duration_ns),
+            Input::Wakeup(node) => self.clients.advance_burst(cx, node),
             Input::Tick => {}
             Input::Interrupt => {
                 self.cx.flush_events();

@@ -113,6 +113,22 @@ impl TimerQueue {
         }));
     }
 
+    /// Moves the selected timers that are due before `until_ns` to `now_ns`, in linear time.
+    pub(super) fn advance(
+        &mut self,
+        now_ns: TimeNs,
+        until_ns: TimeNs,
+        is_selected: impl Fn(Timer) -> bool,
+    ) {
+        let mut entries = std::mem::take(&mut self.heap).into_vec();
+        for Reverse(entry) in &mut entries {
+            if entry.deadline_ns < until_ns && is_selected(entry.timer) {
+                entry.deadline_ns = entry.deadline_ns.min(now_ns);
+            }
+        }
+        self.heap = entries.into();
+    }
+
     /// Returns the earliest deadline.
     pub(super) fn next_deadline_ns(&self) -> Option<TimeNs> {
         self.heap.peek().map(|Reverse(entry)| entry.deadline_ns)

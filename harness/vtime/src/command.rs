@@ -137,6 +137,8 @@ pub enum EventKind {
     DiskFault(DiskHit),
     /// Exploration has suspended one of the node's threads for this long, which is 2 ms or more.
     Stall(TimeNs),
+    /// Under exploration, a timeout has woken one of several threads of a process.
+    Wakeup,
     /// The node's initial process exited. The rest of its process tree is killed.
     Exited(ExitStatus),
 }

@@ -343,11 +343,31 @@ impl<'a> Clients<'a> {
         if options.explore.is_some()
             && let Some(start_ns) = cx.milestones.main_phase_ns
         {
-            let period_ns = (self.all.len() as f64 / options.rate * 1e9 / 2.0) as TimeNs;
-            at_ns -= (at_ns - start_ns) % period_ns.max(1);
+            at_ns -= (at_ns - start_ns) % self.burst_period_ns(cx);
         }
         cx.timers
             .schedule(at_ns.max(cx.now_ns), Timer::Client(client));
+    }
+
+    fn burst_period_ns(&self, cx: &Context<'_>) -> TimeNs {
+        let period_ns = self.all.len() as f64 / cx.plan.options.rate * 1e9 / 2.0;
+        (period_ns as TimeNs).max(1)
+    }
+
+    /// Sends the next burst to `node` at once, so that it overlaps the work of the node's timer.
+    pub(super) fn advance_burst(&self, cx: &mut Context<'_>, node: usize) {
+        let Phase::Main { end_ns } = cx.phase else {
+            return;
+        };
+        if self.scripts.is_some() {
+            return;
+        }
+        let until_ns = end_ns.min(cx.now_ns.saturating_add(self.burst_period_ns(cx)));
+        cx.timers.advance(
+            cx.now_ns,
+            until_ns,
+            |timer| matches!(timer, Timer::Client(client) if self.all[client.0].node == node),
+        );
     }
 
     /// Assigns an operation its history index and builds its invocation.

@@ -327,6 +327,7 @@ impl Driver<'_, VirtualBackend<'_>> {
             }
             EventKind::DiskFault(hit) => self.step(Input::DiskFault(node, hit)),
             EventKind::Stall(duration_ns) => self.step(Input::Stall(node, duration_ns)),
+            EventKind::Wakeup => self.step(Input::Wakeup(node)),
             EventKind::Sync(end_ns) => self.step(Input::Sync(node, end_ns)),
             EventKind::Exited(exit) => {
                 if let Some(partial) = self.backend.take_partial_line(node) {

@@ -90,6 +90,7 @@ async fn run_in_world(command: &BuildCommand<'_>, world: &mut World) -> Result<(
                 | EventKind::FileEvent(..)
                 | EventKind::TestRecord(_)
                 | EventKind::Stall(_)
+                | EventKind::Wakeup
                 | EventKind::DiskFault(_) => {}
             }
         }

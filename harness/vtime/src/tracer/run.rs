@@ -112,6 +112,9 @@ impl World {
             for stall_ns in node.long_stalls_ns.drain(..) {
                 emit(EventKind::Stall(stall_ns));
             }
+            if std::mem::take(&mut node.has_wakeup) {
+                emit(EventKind::Wakeup);
+            }
             for record in node.test_records.drain(..) {
                 emit(EventKind::TestRecord(record));
             }

@@ -391,6 +391,8 @@ pub(crate) struct Node {
     pub(crate) paused: bool,
     /// The lengths of the long stalls that have not been reported yet.
     pub(crate) long_stalls_ns: Vec<TimeNs>,
+    /// Whether an `EventKind::Wakeup` has not been reported yet.
+    pub(crate) has_wakeup: bool,
     pub(crate) clock: NodeClock,
     /// The latest deadline that a wait or a timer has given as a reading of the wall clock.
     pub(crate) wall_deadline_ns: TimeNs,

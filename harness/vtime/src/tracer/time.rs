@@ -32,6 +32,7 @@ impl World {
             match key {
                 TimerKey::Thread(id) => {
                     self.timers.clear(key);
+                    self.report_wakeup(id);
                     self.on_wait_timeout(id);
                 }
                 // An earlier timer may have killed the thread.

@@ -97,6 +97,18 @@ impl World {
         .is_some()
     }
 
+    /// Reports that a thread starts work of its own accord, which could race with requests.
+    pub(super) fn report_wakeup(&mut self, id: ThreadId) {
+        if !self.may_stall() || !self.tasks.threads().contains_key(&id) {
+            return;
+        }
+        if self.thread_process(id).threads.len() > 1 {
+            let node = self.node_index(id);
+            self.nodes[node].has_wakeup = true;
+            self.nodes.may_have_events.insert(node);
+        }
+    }
+
     /// May stall a thread that is about to start or to wake up. Returns whether it did.
     pub(super) fn try_delay_wakeup(&mut self, id: ThreadId) -> bool {
         let thread = self.thread_mut(id);
