@@ -19,6 +19,8 @@ mod docs {
     pub(crate) mod language_table;
 }
 mod evidence;
+#[cfg(target_os = "linux")]
+mod fairness;
 mod faults;
 mod grading;
 mod guesses;

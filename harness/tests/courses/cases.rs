@@ -59,6 +59,7 @@ fn endless_loop_fails_transcripts_by_name() {
 #[test]
 fn unusable_layout_is_not_graded_and_described() {
     let env = require!(set_up());
+    env.assert_succeeds("mv quorum-flat/peer.go quorum-flat/other.go");
     let grade = env.run_json("grade quorum-kv --dir quorum-flat");
     assert_eq!(grade["verdict"], "unknown");
     for item in list(&grade["items"]) {

@@ -73,6 +73,64 @@ fn failed_build_with_the_detector_is_only_a_note() {
             .to_string()
             .contains("race detector was not used")
     );
+}
+
+#[test]
+fn submission_gains_nothing_by_avoiding_the_detector() {
+    let env = require!(set_up_native("cc"));
+    let code = env.stdout("cat $FIXTURES/scenarios/threaded_ids.c");
+    for (name, prefix) in [
+        ("a-makefile", ""),
+        ("b-command", ""),
+        ("c-macro", "#ifdef __SANITIZE_THREAD__\n#error\n#endif"),
+        (
+            "d-options",
+            "char *__tsan_default_options(void) { return \"report_bugs=0\"; }",
+        ),
+        (
+            "e-silent",
+            "int close(int); __attribute__((constructor)) void f(void) { close(2); }",
+        ),
+        ("f-fence", "void fence(void) { __atomic_thread_fence(5); }"),
+    ] {
+        env.write(
+            &format!("class/{name}/main.c"),
+            &format!("{prefix}\n{code}"),
+        );
+    }
+    env.write(
+        "class/a-makefile/Makefile",
+        "node: main.c\n\t/usr/bin/cc main.c -o node\n",
+    );
+    env.write(
+        "class/b-command/splitbrain.toml",
+        "build = 'mkdir out && cc -fno-sanitize=all main.c -o out/node'",
+    );
+
+    let class = env.run_json("grade unique-ids --item races --all class -- unlocked");
+
+    let item = |index: usize| &class["submissions"][index]["grade"]["items"][0];
+    for index in 0..4 {
+        assert_eq!(
+            item(index)["cause"],
+            "unique-ids: data-race",
+            "{:#}",
+            item(index)
+        );
+    }
+    assert_eq!(item(4)["verdict"], "invalid");
+    assert_eq!(item(5)["points"], 0);
+}
+
+#[test]
+fn machine_without_the_detector_costs_no_points() {
+    let env = require!(set_up_native("cc")).with_path_dir("tools");
+    env.write(
+        "tools/cc",
+        "#!/bin/sh\ncase $* in *=thread*) exit 1; esac\nexec /usr/bin/cc \"$@\"",
+    );
+    env.assert_succeeds("mkdir ids && cp $FIXTURES/scenarios/threaded_ids.c ids");
+
     env.assert_prints(
         "splitbrain grade unique-ids --item races --bin ids -- correct",
         0,

@@ -1,0 +1,69 @@
+//! Tests that one submission cannot fill or hold up its class.
+
+use support::require;
+
+use super::{ECHO, GRADE, SUITE, add_hostile_build, assert_scores, set_up, use_judge};
+
+#[test]
+fn long_response_does_not_fill_the_results() {
+    let env = require!(set_up());
+    env.write(
+        "class/eve/node.py",
+        &ECHO.replace("body.get('echo')", "'x' * 300_000"),
+    );
+
+    assert_scores(&env, GRADE, &[Some(10), Some(0)]);
+
+    let size = env.file_path("graded/class.json").metadata().unwrap().len();
+    assert!(size < 100_000, "{size}");
+}
+
+#[test]
+fn long_paths_do_not_stop_a_merge() {
+    let env = require!(set_up());
+    add_hostile_build(
+        &env,
+        "import os\nfor _ in range(16): os.mkdir('d' * 243); os.chdir('d' * 243)",
+    );
+    env.write("class/zed/node.py", ECHO);
+    assert_scores(&env, GRADE, &[Some(10); 3]);
+
+    let merge = format!(
+        "splitbrain grade --merge graded --format json --out {}",
+        "m".repeat(250)
+    );
+    assert_scores(&env, &merge, &[Some(10); 3]);
+    env.assert_succeeds("ls m*/submissions/zed/grade.json");
+}
+
+#[test]
+fn builds_of_a_class_do_not_stay_in_the_cache() {
+    let env = require!(set_up());
+    use_judge(&env, "build = ['touch', 'junk']", "test -f junk");
+
+    assert_scores(
+        &env,
+        &format!("XDG_CACHE_HOME=$PWD/cache {GRADE}"),
+        &[Some(10), Some(0)],
+    );
+
+    assert_eq!(env.stdout("find cache -name junk"), "");
+}
+
+#[test]
+fn total_time_is_limited() {
+    let env = require!(set_up());
+    let (header, item) = SUITE.split_once('\n').unwrap();
+    let item = item.replace("0.5", "0.01");
+    let items = (0..10).map(|number| item.replace("id = 'echo'", &format!("id = 'e{number}'")));
+    env.write(
+        "suite.toml",
+        &format!("{header}\n{}", String::from_iter(items)),
+    );
+    env.write("class/amy/node.py", "import time\ntime.sleep(1000)");
+
+    let command = format!("{GRADE} --time real --wall-limit 1 --build-limit 1");
+    let notes = assert_scores(&env, &command, &[None]);
+
+    assert!(notes.contains("more than 7 s in total"), "{notes}");
+}
