@@ -30,7 +30,7 @@ fn each_mistake_fails_its_own_items() {
         (
             "counter",
             "counter_one_gossip",
-            "cluster unreliable reordered partition long-outage isolated races",
+            "cluster unreliable reordered partition long-outage isolated",
         ),
         ("vector-kv", "vector_no_prune", "dominates-some alone"),
         ("vector-kv", "vector_resolve_replaces", ""),

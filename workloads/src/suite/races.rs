@@ -44,7 +44,7 @@ pub(super) fn item_for(workload: &Arc<Workload>) -> Option<Item> {
         visibility: None,
         kind: ItemKind::Run(Box::new(RunItem {
             options,
-            seeds: Seeds::List(vec![Seed(1)]),
+            seeds: Seeds::List(vec![Seed(1), Seed(2)]),
             expect: Verdict::Valid,
         })),
     })
