@@ -224,7 +224,7 @@ impl CheckResult {
 
     /// Removes the advice to change the run, for a reader who did not choose its options.
     pub fn remove_run_advice(&mut self) {
-        self.summary = self.summary.replace(LONGER_RUN_ADVICE, "");
+        self.summary = self.summary.replace(&format!(" {LONGER_RUN_ADVICE}"), "");
     }
 
     /// Appends `message` to the summary of `anomalies[anomaly_index]`. For the first anomaly, also
@@ -256,11 +256,12 @@ impl CheckResult {
     }
 }
 
-const LONGER_RUN_ADVICE: &str = " Try a longer run or a higher rate.";
+/// The end of the summary of a check that a longer run might give something to examine.
+pub const LONGER_RUN_ADVICE: &str = "Try a longer run or a higher rate.";
 
 /// Formats the summary of a check that had nothing to examine. `reason` says what was missing.
 pub(crate) fn not_tested_summary(reason: &str) -> String {
-    format!("Not tested: {reason}.{LONGER_RUN_ADVICE}")
+    format!("Not tested: {reason}. {LONGER_RUN_ADVICE}")
 }
 
 #[cfg(test)]

@@ -24,6 +24,7 @@ mod verdict;
 
 pub use anomaly::{Anomaly, Edge, FailureSite, Relation, Step};
 pub use anomaly_collector::AnomalyCollector;
+pub use check_result::LONGER_RUN_ADVICE;
 pub(crate) use check_result::not_tested_summary;
 pub use check_result::{CheckCategory, CheckResult, Score};
 pub use coverage::Coverage;

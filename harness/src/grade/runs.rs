@@ -7,7 +7,7 @@ use checker::report::{AnomalyKind, Verdict};
 use results::document::{ItemResult, VerdictDocument};
 use workloads::campaign::Timing;
 use workloads::resolve_scenario;
-use workloads::suite::{Item, RunItem};
+use workloads::suite::{Item, RunItem, built_in};
 
 use super::{Grader, layout, points};
 use crate::prepare::scenario::InstallError;
@@ -17,6 +17,8 @@ use crate::run::{CalibrationError, RunError, RunLocation, RunRequest, calibrate,
 /// The shortest time limit for an exploring item that runs in real time instead. Such items are
 /// brief, and on a busy machine they would end before each kind of request was sent.
 const MIN_REAL_TIME_LIMIT_S: f64 = 2.0;
+/// The factor by which a run that tested too little gets longer.
+const UNTESTED_RUN_FACTOR: f64 = 4.0;
 
 impl Grader<'_> {
     /// Runs an item with each of its seeds, until its score is certain.
@@ -58,7 +60,7 @@ impl Grader<'_> {
                 verify: self.request.verify,
                 clock: self.request.clock,
             };
-            let result = self.run_with_fallback(request, &mut warning).await;
+            let result = self.run_until_tested(request, &mut warning).await;
             // A submission can put a link or a file in the way of the scenario's own files.
             if let Err(error @ RunError::Install(InstallError::Copy { source, .. })) = &result
                 && source.kind() != ErrorKind::StorageFull
@@ -105,6 +107,29 @@ impl Grader<'_> {
         Ok(self.timing.unwrap_or_default())
     }
 
+    /// Executes a run. A built-in suite repeats it for longer if a check had nothing to examine,
+    /// which can depend on the timing of a correct program.
+    async fn run_until_tested(
+        &mut self,
+        mut request: RunRequest,
+        warning: &mut Option<String>,
+    ) -> Result<VerdictDocument, RunError> {
+        let first = self.run_with_fallback(request.clone(), warning).await?;
+        let may_help = first.is_untested() && first.stats.ops.ok > 0;
+        if !may_help || built_in(&self.request.suite.name).is_none() {
+            return Ok(first);
+        }
+        self.forget(&first);
+        request.options.time_limit *= UNTESTED_RUN_FACTOR;
+        self.run_with_fallback(request, warning).await
+    }
+
+    /// Keeps a run from being reused, because the next one replaces its files.
+    fn forget(&mut self, run: &VerdictDocument) {
+        self.finished_runs
+            .retain(|(_, earlier)| earlier.run_dir != run.run_dir);
+    }
+
     /// Executes a run. Falls back to the fair schedule, and sets `warning`, if this machine cannot
     /// explore, or if exploration fails a lenient run. A failure that remains is not a race.
     async fn run_with_fallback(
@@ -124,9 +149,7 @@ impl Grader<'_> {
                 }
                 return Ok(explored);
             }
-            // The next run replaces its files.
-            self.finished_runs
-                .retain(|(_, run)| run.run_dir != explored.run_dir);
+            self.forget(&explored);
             *warning = Some(format!(
                 "Warning: passed only without thread switches, and --strict shows why. {}",
                 explored.summary

@@ -99,3 +99,28 @@ fn broadcast_that_receives_nothing_earns_nothing() {
         &[Some(0)],
     );
 }
+
+#[test]
+fn built_in_item_runs_longer_if_it_has_tested_too_little() {
+    let env = require!(TestEnv::new());
+    let grade_as = |name: &str| {
+        env.write(
+            "s.toml",
+            &format!(
+                "suite = {{ name = '{name}', title = 't' }}
+[[item]]
+id = 'a'
+kind = 'run'
+workload = 'vector-kv'
+node_count = 1
+time_limit = 0.25"
+            ),
+        );
+        env.run_json("grade s.toml --bin splitbrain -- node vector-kv")
+    };
+
+    let own = grade_as("own");
+    assert_eq!(own["verdict"], "unknown");
+    assert!(!own.to_string().contains("longer run"), "{own:#}");
+    assert_eq!(grade_as("vector-kv")["verdict"], "valid");
+}

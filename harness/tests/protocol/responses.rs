@@ -217,7 +217,7 @@ fn run_without_requests_is_unknown() {
     let summary = outcome.check("progress")["summary"]
         .as_str()
         .expect("a summary");
-    assert!(summary.contains("Increase the rate"), "{summary}");
+    assert!(summary.contains("Try a longer run"), "{summary}");
 }
 
 #[test]

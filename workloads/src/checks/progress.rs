@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use checker::formatting::pluralize;
 use checker::history::{ErrorCause, ErrorName, OpError, Operation};
 use checker::report::{
-    Anomaly, AnomalyCollector, AnomalyKind, CheckCategory, CheckResult, Evidence,
+    Anomaly, AnomalyCollector, AnomalyKind, CheckCategory, CheckResult, Evidence, LONGER_RUN_ADVICE,
 };
 
 use super::problems::ProblemLog;
@@ -207,7 +207,7 @@ impl ProgressCheck {
                 format!("The request needs a value for {{{name}}}, but no response provided one.")
             }
             None if self.is_scripted => "Add a [[request]] for it.".to_owned(),
-            None => "Increase the rate or the time limit.".to_owned(),
+            None => LONGER_RUN_ADVICE.to_owned(),
         };
 
         Some(format!(

@@ -149,7 +149,7 @@ fn run_without_requests_is_unknown() {
     assert!(
         find_check(&report, "progress")
             .summary
-            .contains("Increase the rate")
+            .contains("Try a longer run")
     );
 }
 
