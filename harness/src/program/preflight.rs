@@ -40,7 +40,11 @@ impl Program {
 
 /// Checks that programs get the same tool from `file` as the user's shell does.
 pub(crate) fn check_tool(file: &Path, settings: &Settings) -> Result<(), StartError> {
-    if is_broken_shim(file) && is_in_search_path(file, settings) {
+    // A submission may have chosen any other path.
+    if !is_in_search_path(file, settings) {
+        return Ok(());
+    }
+    if is_broken_shim(file) {
         let reason = format!(
             "the shim {} selects no installed version here. Run it to see why, or put the \
              directory of a real runtime first in PATH",

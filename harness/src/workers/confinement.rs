@@ -104,8 +104,7 @@ impl Confinement {
         settings: &mut Settings,
     ) -> io::Result<Self> {
         require_utf8_dirs(&access.writable)?;
-        let scratch = WorkDirs::acquire_empty(settings)?;
-        let worker = worker_settings(access, &scratch, settings)?;
+        let (worker, scratch) = worker_settings(access, settings)?;
         let parent_settings = settings.clone();
         settings.set_variables(sandbox_policy::current_environment(settings));
         settings.trust = Trust::Graded;
@@ -260,14 +259,16 @@ impl Confinement {
 /// Chooses the directories and the user of a worker, and collects what it cannot find out itself.
 fn worker_settings(
     access: &WorkerAccess,
-    scratch: &WorkDirs,
     settings: &Settings,
-) -> io::Result<WorkerSettings> {
+) -> io::Result<(WorkerSettings, WorkDirs)> {
     let layers = settings.layers.unwrap_or_default();
     let has_own_user = access.needs_own_user && layers.can_change_user;
-    // That user may be unable to enter the home directory.
-    let cache_dir = if has_own_user && !layers.isolates_files() {
-        host_user::open_work_root("")?;
+    let obeys_modes = has_own_user && !layers.isolates_files();
+    let open_root = obeys_modes
+        .then(|| host_user::create_open_dir("work"))
+        .transpose()?;
+    let scratch = WorkDirs::acquire_empty(open_root.as_deref(), settings)?;
+    let cache_dir = if obeys_modes {
         let dir = scratch.root().join("cache");
         fs::create_dir(&dir)?;
         for dir in [scratch.root(), &dir] {
@@ -278,7 +279,7 @@ fn worker_settings(
         private_cache(&(&access.readable, &access.uploads))?
     };
 
-    Ok(WorkerSettings {
+    let worker = WorkerSettings {
         scratch_dir: scratch.root().to_owned(),
         cache_dir,
         host_user: has_own_user.then(|| host_user::FIRST_ID + scratch.slot_number()),
@@ -286,7 +287,8 @@ fn worker_settings(
         models: custom_model::build_approved(settings),
         key: auth_tag::secret_key(settings),
         privileges: machine::privileges(settings),
-    })
+    };
+    Ok((worker, scratch))
 }
 
 /// Returns the resident memory of a worker and all of its descendants.

@@ -162,3 +162,20 @@ fn exposed_grader_needs_consent_for_the_programs_of_others() {
     }
     env.assert_succeeds(&format!("{grade} --dir class/amy --sandbox auto"));
 }
+
+#[test]
+fn submission_cannot_ask_for_a_private_directory_to_be_opened() {
+    require!(host::root());
+    let env = require!(set_up()).with_container();
+    env.write("private/tool", "#!/bin/sh\n");
+    env.write(
+        "class/eve/node",
+        &format!("#!{}\n", env.file_path("private/tool").display()),
+    );
+    env.assert_succeeds("chmod 700 private");
+
+    let command = format!("PATH=/usr/bin:$PATH without namespaces,landlock {GRADE}");
+    let notes = assert_scores(&env, &command, &[Some(10), Some(0)]);
+
+    assert!(!notes.contains("o+rX"), "{notes}");
+}

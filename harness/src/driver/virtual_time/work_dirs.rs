@@ -64,9 +64,12 @@ impl WorkDirs {
     }
 
     /// Locks a free slot for a worker, which divides it into slots again. Dropping the result
-    /// deletes the files in it.
-    pub(crate) fn acquire_empty(settings: &Settings) -> io::Result<Self> {
-        let slot = lock_user_slot(settings)?;
+    /// deletes the files in it. `root` replaces the user's private directory.
+    pub(crate) fn acquire_empty(root: Option<&Path>, settings: &Settings) -> io::Result<Self> {
+        let slot = match root {
+            Some(root) => lock_free_slot(root)?,
+            None => lock_user_slot(settings)?,
+        };
         fs::create_dir(&slot.path)?;
         Self::create_in(slot, settings.trust, Vec::new())
     }

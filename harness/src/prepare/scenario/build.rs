@@ -206,15 +206,17 @@ async fn run_steps(
 fn go_setup<'a>(go_build: &BuildCommand<'a>, detects_races: bool) -> BuildCommand<'a> {
     let mut script = GO_MODULE_SCRIPT.to_owned();
     if detects_races {
-        script += "cd \"$1\" || exit\n";
+        script += "cd \"$TOP\" || exit\n";
         script += EXEMPTIONS_SCRIPT;
     }
     let root = go_build.program.folder.clone().unwrap_or_default();
+    let real_root = root.canonicalize().unwrap_or_else(|_| root.clone());
     let program = Program {
         dir: go_build.program.dir.clone(),
         folder: Some(root.clone()),
-        grants: vec![Grant::Write(root.clone())],
-        ..shell_program(&script, vec![root.display().to_string()])
+        grants: vec![Grant::Write(root)],
+        env: vec![("TOP".to_owned(), real_root.display().to_string())],
+        ..shell_program(&script, Vec::new())
     };
     BuildCommand {
         program,

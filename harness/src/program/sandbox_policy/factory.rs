@@ -170,6 +170,9 @@ impl SandboxFactory {
         writable.extend(program.private_dir.as_deref());
         writable.extend(self.hubs.iter().map(PathBuf::as_path));
         let mut readable = Vec::from_iter(program.folder.as_deref());
+        if program.folder.is_none() {
+            readable.push(&program.bin);
+        }
         for grant in &program.grants {
             match grant {
                 Grant::Write(dir) => writable.push(dir),

@@ -355,7 +355,7 @@ pub(crate) fn work_root(settings: &Settings) -> PathBuf {
     }
 }
 
-pub(super) fn shared_work_root() -> PathBuf {
+fn shared_work_root() -> PathBuf {
     format!("/tmp/splitbrain-{}", nix::unistd::geteuid()).into()
 }
 

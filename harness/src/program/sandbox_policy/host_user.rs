@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use sandbox::Impersonation;
 use workloads::event::StartError;
 
-use super::files::{create_private_dir, real_path, shared_work_root};
+use super::files::real_path;
 use crate::program::Settings;
 
 /// The ID for the first worker. Neither Debian nor systemd assigns the hundred IDs from here.
@@ -35,11 +35,18 @@ pub(crate) fn impersonate(settings: &Settings) -> io::Result<Option<Impersonatio
     id(settings).map(Impersonation::start).transpose()
 }
 
-/// Returns the directory for the work of runs, or with an `extension` one next to it. Any user may
-/// pass through it.
-pub(crate) fn open_work_root(extension: &str) -> io::Result<PathBuf> {
-    let dir = create_private_dir(shared_work_root().with_extension(extension))?;
-    fs::set_permissions(&dir, Permissions::from_mode(0o711))?;
+/// Creates the directory `name` for work with programs that [`obeys_modes`] applies to.
+///
+/// They cannot enter root's home directory. In `/tmp`, they could leave a file such as `go.work` or
+/// `package.json`, which the toolchains of their classmates would find.
+pub(crate) fn create_open_dir(name: &str) -> io::Result<PathBuf> {
+    let top = Path::new("/var/cache/splitbrain");
+    let dir = top.join(name);
+    fs::create_dir_all(&dir)
+        .map_err(|error| io::Error::other(format!("cannot create {}: {error}", dir.display())))?;
+    for part in [top, &dir] {
+        fs::set_permissions(part, Permissions::from_mode(0o755))?;
+    }
     Ok(dir)
 }
 

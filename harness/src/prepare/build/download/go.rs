@@ -39,7 +39,7 @@ impl GoCaches {
     /// Returns the caches of this user, or `None` if they cannot be created.
     pub(crate) fn shared(settings: &Settings) -> Option<Self> {
         if host_user::obeys_modes(settings) {
-            return Self::create(&host_user::open_work_root("go").ok()?, None).ok();
+            return Self::create(&host_user::create_open_dir("go").ok()?, None).ok();
         }
         let own_modules = match env::var_os("GOMODCACHE") {
             Some(dir) => Some(PathBuf::from(dir)),
