@@ -77,9 +77,10 @@ fn editable_install_is_readable_unless_it_is_the_course() {
     let env = require!(set_up()).with_path_dir("venv/bin");
     env.write("library/helper.py", "");
     env.write("solution.py", ECHO);
+    env.write("src/solution.py", ECHO);
     env.assert_succeeds(
         r#"python3 -m venv --without-pip venv &&
-           printf '%s\n' $PWD/library $PWD >$(echo venv/lib/*/site-packages)/course.pth"#,
+           printf '%s\n' $PWD/library $PWD $PWD/src >$(echo venv/lib/*/site-packages)/course.pth"#,
     );
     env.write("class/amy/node.py", &format!("import helper\n{ECHO}"));
     env.write("class/eve/node.py", "import solution");

@@ -78,10 +78,13 @@ fn add_python_parts(view: &mut View, prefix: &Path, settings: &Settings) {
     let mut course_paths = settings.sources.read_files();
     course_paths.push(".".into());
     for path in python::editable_paths(prefix) {
-        let real = real_path(&path);
+        let mut project = real_path(&path);
+        if project.ends_with("src") {
+            project.pop();
+        }
         let holds_course = course_paths
             .iter()
-            .any(|own| real_path(own).starts_with(&real));
+            .any(|own| real_path(own).starts_with(&project));
         if !holds_course && !is_shared(&path) {
             view.set_access(Access::Read, [&path]);
             view.set_access(Access::Hidden, private_paths(&path));
