@@ -124,3 +124,23 @@ time_limit = 0.25"
     assert!(!own.to_string().contains("longer run"), "{own:#}");
     assert_eq!(grade_as("vector-kv")["verdict"], "valid");
 }
+
+#[test]
+fn simultaneous_writes_need_no_tiebreaker_but_a_constant_timestamp_fails() {
+    let env = require!(TestEnv::new());
+    let node = include_str!("../fixtures/nodes/grading/lww_unlocked_gossip.py")
+        .replace(".start()", "")
+        .replace(r#", json.dumps(entry["value"])"#, "")
+        .replace(" + 1e-6", "");
+    env.write(
+        "class/coarse.py",
+        &node.replace("time.time()", "int(time.time())"),
+    );
+    env.write("class/constant.py", &node.replace("time.time()", "1"));
+
+    assert_scores(
+        &env,
+        &grade_item("lww-kv", "cluster --item races"),
+        &[Some(10), Some(0)],
+    );
+}

@@ -17,12 +17,17 @@ use crate::builtin::final_state::{FinalState, Findings, Version};
 use crate::builtin::op_fields::{error_code, op_key};
 use crate::monitor::Monitor;
 
+/// The time within which a clock with whole seconds can give writes the same timestamp.
+const MAX_TIE_NS: u64 = 1_000_000_000;
+
 /// Checks each key that has an acknowledged entry as an eventually consistent `lww-register`.
 #[derive(Debug)]
 pub(super) struct ConvergenceCheck {
     state: FinalState<Entry>,
     /// The acknowledged writes of each checked key. The list is empty if only merges wrote the key.
     writes: BTreeMap<String, Vec<Write>>,
+    /// Whether the run requires a rule for equal timestamps.
+    checks_ties: bool,
 }
 
 /// An acknowledged write.
@@ -31,6 +36,8 @@ struct Write {
     entry: Entry,
     /// The history indices from its invocation to its completion.
     span: Range<u64>,
+    /// The time of its invocation.
+    time_ns: u64,
 }
 
 impl Version for Entry {
@@ -52,10 +59,11 @@ impl Version for Entry {
 }
 
 impl ConvergenceCheck {
-    pub(super) fn new(nodes: &[String]) -> Self {
+    pub(super) fn new(nodes: &[String], checks_ties: bool) -> Self {
         Self {
             state: FinalState::new(nodes),
             writes: BTreeMap::new(),
+            checks_ties,
         }
     }
 
@@ -69,9 +77,10 @@ impl ConvergenceCheck {
             // precision. Ranks preserve the exact order.
             let mut timestamps: Vec<_> = self.state.versions(key).map(|entry| &entry.ts).collect();
             timestamps.sort_unstable();
+            let is_excused = !self.checks_ties && self.ends_in_tie(key);
             let encode = |entry: &Entry| {
                 let rank = timestamps.partition_point(|ts| **ts < entry.ts);
-                if with_ties || !is_tie_key(key) {
+                if !is_excused && (with_ties || !is_tie_key(key)) {
                     json!([entry.value(), rank])
                 } else {
                     json!([null, rank])
@@ -80,6 +89,18 @@ impl ConvergenceCheck {
             self.state.check(key, encode, &mut findings);
         }
         findings
+    }
+
+    /// Returns whether nearly simultaneous writes share the greatest timestamp of `key`.
+    fn ends_in_tie(&self, key: &str) -> bool {
+        let newest = self.state.versions(key).map(|entry| &entry.ts).max();
+        let mut times_ns: Vec<u64> = self.writes[key]
+            .iter()
+            .filter(|write| Some(&write.entry.ts) == newest)
+            .map(|write| write.time_ns)
+            .collect();
+        times_ns.sort_unstable();
+        matches!(times_ns[..], [first, .., last] if last - first <= MAX_TIE_NS)
     }
 
     /// Counts the acknowledged writes of `key` that lost to the newest entry although they were
@@ -109,6 +130,7 @@ impl ConvergenceCheck {
         let write = Write {
             entry: entry.clone(),
             span: op.invocation.index..op.completion.index,
+            time_ns: op.invocation.time_ns,
         };
         self.writes.entry(key.to_owned()).or_default().push(write);
         self.state.push_update(key, op, entry);

@@ -27,7 +27,11 @@ pub(crate) const MONITORS: &[(&str, MonitorFactory)] = &[
         Box::new(ties::TiesCheck::new(setup.node_ids.len()))
     }),
     ("lww-kv/convergence", |setup| {
-        Box::new(convergence::ConvergenceCheck::new(setup.final_read_nodes()))
+        let checks_ties = setup.options.is_check_enabled(ties::NAME);
+        Box::new(convergence::ConvergenceCheck::new(
+            setup.final_read_nodes(),
+            checks_ties,
+        ))
     }),
 ];
 
