@@ -259,7 +259,7 @@ fn reports_digest_bugs() {
 fn reports_sync_bugs() {
     let cases = [
         anti_entropy_case(
-            "anti-entropy/wrong_transferred_what_i_lacked.py",
+            "anti-entropy/wrong_transferred_whole_set.py",
             "transferred/wrong-transferred",
             "the other side was missing",
         )
