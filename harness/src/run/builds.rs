@@ -55,19 +55,18 @@ impl<'a> Builds<'a> {
         };
         let detects_races = plan.options.explore.is_some() && clock.is_virtual();
         if detects_races {
-            let mut obstacle = None;
             // A short run has no time for compiling the standard library of Go.
             stop.start_run(NOMINAL_DURATION_S);
+            let instrument = async {
+                match with_race_detector(program, settings).await {
+                    Ok(instrumented) => builds.program = instrumented,
+                    Err(reason) => builds.on_no_detector(reason, plan, settings).await,
+                }
+            };
             tokio::select! {
                 biased;
-                result = with_race_detector(program, settings) => match result {
-                    Ok(instrumented) => builds.program = instrumented,
-                    Err(reason) => obstacle = Some(reason),
-                },
+                () = instrument => {}
                 reason = stop.cancelled() => builds.stop_reason = Some(reason),
-            }
-            if let Some(reason) = obstacle {
-                builds.on_no_detector(reason, plan, settings).await;
             }
         }
 
@@ -94,9 +93,11 @@ impl<'a> Builds<'a> {
             prepared =
                 Preparation::run(scenario, layout, program, clock, false, stop, settings).await?;
             if !prepared.has_failed() {
-                builds
-                    .on_no_detector(NoRaceDetector::ScenarioBuild, plan, settings)
-                    .await;
+                tokio::select! {
+                    biased;
+                    () = builds.on_no_detector(NoRaceDetector::ScenarioBuild, plan, settings) => {}
+                    reason = stop.cancelled() => builds.stop_reason = Some(reason),
+                }
             }
         }
 
