@@ -316,7 +316,7 @@ impl FaultCoverage {
              affects only writes that need a new block of 4 KiB."
         } else if self.started == 0 {
             "none of the requested faults started, because the syncs or messages that they wait \
-             for never occurred."
+             for never occurred. Try a longer run or other faults."
         } else if classes.is_empty() {
             "no fault was active while a client or a task was at work. Make the test longer, \
              lower --nemesis-interval, or schedule a [[fault]]."
