@@ -59,6 +59,9 @@ use std::path::PathBuf;
 pub use layers::Layers;
 pub use view::{Access, View};
 
+/// The directories for temporary files, of which each sandboxed program has its own.
+pub const TMP_DIRS: [&str; 2] = ["/tmp", "/var/tmp"];
+
 /// The permissions of a sandboxed program.
 #[derive(Debug, Clone)]
 pub struct Policy {

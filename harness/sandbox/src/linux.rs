@@ -63,7 +63,7 @@ impl Sandbox {
             ignores_modes: policy.host_user.is_none() || layers.isolates_files(),
             ruleset: ruleset::Ruleset::for_program(policy, layers).map_err(io::Error::other)?,
             filters: filter::build_filters(policy, layers).map_err(io::Error::other)?,
-            tmp_entries: denies_tmp.then(|| policy.view.entries_of("/tmp".as_ref())),
+            tmp_entries: denies_tmp.then(|| policy.view.tmp_entries()),
             allows_unix_sockets: layers.isolates_named_sockets(policy.has_network),
         };
         lookup::check()?;
@@ -144,8 +144,8 @@ impl Sandbox {
         self.allows_unix_sockets
     }
 
-    /// If the sandbox denies `/tmp` instead of mounting a private one, returns the entries of it
-    /// that the program needs. A tracer can redirect all others.
+    /// If the sandbox denies [`crate::TMP_DIRS`] instead of mounting private ones, returns their
+    /// entries that the program needs. A tracer can redirect all others.
     #[must_use]
     pub fn tmp_entries(&self) -> Option<&[PathBuf]> {
         self.tmp_entries.as_deref()

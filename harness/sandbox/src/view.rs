@@ -6,7 +6,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
 
-use crate::lookup;
+use crate::{TMP_DIRS, lookup};
 
 /// System directories that programs and their runtimes need to read.
 const SYSTEM_DIRS: &[&str] = &[
@@ -76,7 +76,8 @@ impl View {
         // Container images often keep project sources in `/usr/src`.
         view.set_access(Access::Hidden, ["/dev", "/usr/src"]);
         view.set_access(Access::Device, DEVICES.map(|name| format!("/dev/{name}")));
-        view.set_access(Access::Private, ["/tmp", "/dev/shm"]);
+        view.set_access(Access::Private, ["/dev/shm"]);
+        view.set_access(Access::Private, TMP_DIRS);
 
         for (name, target) in FD_SYMLINKS {
             let link = Path::new("/dev").join(name);
@@ -205,13 +206,17 @@ impl View {
         nearest.copied().unwrap_or(Access::Hidden)
     }
 
-    /// Returns the entries of `dir` that are listed, or lead to a listed path.
-    pub(crate) fn entries_of(&self, dir: &Path) -> Vec<PathBuf> {
+    /// Returns the entries of [`TMP_DIRS`] that are listed, or lead to a listed path.
+    pub(crate) fn tmp_entries(&self) -> Vec<PathBuf> {
         self.traversed_dirs
             .iter()
             .chain(self.symlinks.keys())
             .chain(self.access_by_path.keys())
-            .filter(|path| path.parent() == Some(dir))
+            .filter(|path| {
+                TMP_DIRS
+                    .iter()
+                    .any(|dir| path.parent() == Some(dir.as_ref()))
+            })
             .cloned()
             .collect()
     }

@@ -300,7 +300,7 @@ fn build_command(shared: &SharedState, node: usize) -> io::Result<Command> {
     command
         .args(program.all_args())
         .env_clear()
-        .envs(program_environment(program, &home, &shared.settings))
+        .envs(program_environment(program, &home, false, &shared.settings))
         .env(assertions::ENV_VAR, assertions::path(program, &home, node))
         .env(MARKER_ENV_VAR, shared.marker(node))
         .current_dir(directory)

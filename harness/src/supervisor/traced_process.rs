@@ -3,7 +3,7 @@
 use std::ffi::{CString, OsStr};
 use std::io;
 use std::os::unix::ffi::OsStrExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use nix::unistd::Pid;
@@ -13,8 +13,8 @@ use workloads::event::{ExitStatus, ResourceLimit, StartError};
 
 use crate::program::diagnose::assertions;
 use crate::program::sandbox_policy::{
-    BUILD_DISK_FACTOR, STABLE_CWD_PATH, SandboxFactory, disk_limit_bytes, exceeded_disk_limit,
-    memory_limit_bytes, program_environment,
+    BUILD_DISK_FACTOR, SandboxFactory, disk_limit_bytes, exceeded_disk_limit, memory_limit_bytes,
+    program_environment,
 };
 
 /// Starts the program of `factory` as `node`. It works in `node_dir` unless it has a `dir`.
@@ -37,7 +37,8 @@ pub(crate) fn spawn(
         args.push(to_c_string(OsStr::new(&arg)));
     }
 
-    let mut environment = program_environment(program, STABLE_CWD_PATH.as_ref(), &factory.settings);
+    let home: PathBuf = directory.components().collect();
+    let mut environment = program_environment(program, &home, true, &factory.settings);
     let assertions_file = assertions::path(program, node_dir, node);
     environment.insert(assertions::ENV_VAR.to_owned(), assertions_file.into());
     let mut env = Vec::new();

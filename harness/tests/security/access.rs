@@ -136,7 +136,7 @@ def opens(path, mode):
         return False
 files = ["course/class/amy/node.py", "course/class/zoe/node.py", "course/suite.toml",
          "course/graded/class.json", "private/secret", "home/.local/state/splitbrain/key"]
-reached = [f"{file}:{mode}" for file in files for mode in "ra" if opens(file, mode)]
+reached = [f"{file}:{mode}" for file in files for mode in ["r", "r+"] if opens(file, mode)]
 sys.exit("reaches " + ",".join(reached) + "!")
 "#;
     let workload = r#"

@@ -80,9 +80,6 @@ const FIXED_VARS: [(&str, &str); 4] = [
     ("PYTHONDONTWRITEBYTECODE", "1"),
 ];
 
-/// A path to a node's working directory that is the same in every run.
-pub(crate) const STABLE_CWD_PATH: &str = "/proc/self/cwd";
-
 /// Prepended to `JAVA_TOOL_OPTIONS` in a sandbox without `/tmp`. The tracer adds it by itself.
 const JAVA_TMPDIR: &str = "-Djava.io.tmpdir=. ";
 
@@ -245,9 +242,13 @@ pub(crate) fn input_variables(settings: &Settings) -> EnvVars {
     vars
 }
 
-/// Returns the complete environment of a program, with `HOME` and `TMPDIR` set to `home`.
-pub(crate) fn program_environment(program: &Program, home: &Path, settings: &Settings) -> EnvVars {
-    let is_traced = home == Path::new(STABLE_CWD_PATH);
+/// Returns the complete environment of a program. `home` is the default of `HOME` and `TMPDIR`.
+pub(crate) fn program_environment(
+    program: &Program,
+    home: &Path,
+    is_traced: bool,
+    settings: &Settings,
+) -> EnvVars {
     let mut vars = match settings.variables() {
         Some(recorded) if is_traced && !recorded.is_own => foreign_vars(recorded),
         _ => inherited_vars(settings),
@@ -327,7 +328,7 @@ pub(crate) fn recorded_environment(
 ) -> BTreeMap<String, String> {
     let redacted_names = passthrough_names(settings);
     let mut vars = BTreeMap::new();
-    for (name, value) in program_environment(program, STABLE_CWD_PATH.as_ref(), settings) {
+    for (name, value) in program_environment(program, vtime::NODES_ROOT.as_ref(), true, settings) {
         let text = if redacted_names.contains(&name.as_str()) {
             NOT_RECORDED.to_owned()
         } else {

@@ -9,7 +9,7 @@ use std::{env, fs, io};
 use nix::unistd::{AccessFlags, access};
 use results::run_dir::remove_tree;
 use results::untrusted::UntrustedDir;
-use sandbox::{Access, View, lookup};
+use sandbox::{Access, TMP_DIRS, View, lookup};
 
 use super::env_vars::{python_user_base, runtime_dirs};
 use super::{Trust, python};
@@ -272,12 +272,13 @@ pub(super) fn installation_root(bin: &Path) -> Option<&Path> {
     (is_marked && !is_shared(prefix)).then_some(prefix)
 }
 
-/// Returns whether a directory is too broad to expose as a whole: `~/.local`, `/tmp`, or one of
-/// their ancestors.
+/// Returns whether a directory is too broad to expose as a whole: `~/.local`, `/tmp`, `/var/tmp`,
+/// or one of their ancestors.
 pub(crate) fn is_shared(dir: &Path) -> bool {
     let dir = real_path(dir);
     let local = env::home_dir().map(|home| real_path(&home).join(".local"));
-    local.is_some_and(|local| local.starts_with(&dir)) || Path::new("/tmp").starts_with(&dir)
+    local.is_some_and(|local| local.starts_with(&dir))
+        || TMP_DIRS.iter().any(|tmp| Path::new(tmp).starts_with(&dir))
 }
 
 /// Returns the canonical form of `path`, or `path` itself if it has none.

@@ -29,7 +29,7 @@ use crate::program::Settings;
 pub(crate) use aliases::{is_installed, is_system_path, path_aliases};
 pub(crate) use disk::{BUILD_DISK_FACTOR, discard_large_dir, exceeded_disk_limit};
 pub(crate) use env_vars::{
-    STABLE_CWD_PATH, current_environment, input_variables, passthrough_names, program_environment,
+    current_environment, input_variables, passthrough_names, program_environment,
     recorded_environment,
 };
 pub(crate) use factory::SandboxFactory;

@@ -50,7 +50,7 @@ pub fn capture_real_time(
 
 /// Name and version of the virtual clock. Increase the version whenever the same seed and program
 /// would produce a different run.
-const VIRTUAL_CLOCK: &str = "vtime/8";
+const VIRTUAL_CLOCK: &str = "vtime/9";
 
 /// Captures the environment of a run in virtual time. The nodes' directories are omitted, because
 /// their paths are constant.

@@ -6,22 +6,24 @@ use std::path::Path;
 use crate::debuggee::Runtime;
 
 /// JVM options. The first disables the performance data file, which other runs can see and lock,
-/// and the thread that updates it. The second limits JIT compilation to the cheap C1 compiler. The
-/// third stands in for `TMPDIR`, which Java ignores.
-const JVM_OPTIONS: &[&str] = &[
-    "-XX:-UsePerfData",
-    "-XX:TieredStopAtLevel=1",
-    "-Djava.io.tmpdir=.",
-];
+/// and the thread that updates it. The second limits JIT compilation to the cheap C1 compiler.
+const JVM_OPTIONS: &[&str] = &["-XX:-UsePerfData", "-XX:TieredStopAtLevel=1"];
 
-/// Returns the arguments to prepend for `program`. The user's arguments come later and take
-/// precedence.
-pub(crate) fn extra_arguments(program: &Path) -> &'static [&'static str] {
+/// Returns the arguments to prepend for `program`, given its `NAME=value` entries. The user's
+/// arguments come later and take precedence.
+pub(crate) fn extra_arguments(program: &Path, env: &[Vec<u8>]) -> Vec<Vec<u8>> {
     match from_name(program) {
-        Runtime::Java => JVM_OPTIONS,
+        Runtime::Java => {
+            let mut options = Vec::from_iter(JVM_OPTIONS.iter().map(|&option| option.into()));
+            // Java ignores this variable.
+            if let Some(dir) = env.iter().find_map(|entry| entry.strip_prefix(b"TMPDIR=")) {
+                options.push([b"-Djava.io.tmpdir=", dir].concat());
+            }
+            options
+        }
         // Node.js has no other way to print the stack of an endless loop.
-        Runtime::Node => &["--trace-sigint"],
-        _ => &[],
+        Runtime::Node => vec!["--trace-sigint".into()],
+        _ => Vec::new(),
     }
 }
 
@@ -78,12 +80,14 @@ mod tests {
 
     #[test]
     fn adds_arguments_only_for_java() {
-        assert_eq!(
-            extra_arguments(Path::new("/usr/lib/jvm/17/bin/java")),
-            JVM_OPTIONS
-        );
+        let env = ["TMPDIR=/scratch".into()];
+        let added = extra_arguments(Path::new("/usr/lib/jvm/17/bin/java"), &env);
+        assert_eq!(added[JVM_OPTIONS.len()], b"-Djava.io.tmpdir=/scratch");
         for other in ["/usr/bin/javac", "/opt/java/start", "/bin/sh", "/"] {
-            assert!(extra_arguments(Path::new(other)).is_empty(), "{other}");
+            assert!(
+                extra_arguments(Path::new(other), &env).is_empty(),
+                "{other}"
+            );
         }
     }
 }

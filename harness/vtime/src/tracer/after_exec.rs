@@ -127,9 +127,7 @@ impl World {
 
         let program =
             std::fs::read_link(format!("/proc/{}/exe", self.thread(id).tid)).unwrap_or_default();
-        let added = runtimes::extra_arguments(&program)
-            .iter()
-            .map(|arg| arg.as_bytes().to_vec());
+        let added = runtimes::extra_arguments(&program, &stack.env);
         let after_name = stack.args.len().min(1);
         stack.args.splice(after_name..after_name, added);
         if runtimes::from_name(&program) == Runtime::Python

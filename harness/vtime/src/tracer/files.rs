@@ -77,8 +77,10 @@ impl FileView {
         if path.starts_with("/proc/") || self.stubs.contains(&path) {
             "proc".to_owned()
         } else if let Some((_, rest)) = path.split_once("/.shm/tmp-") {
-            let below_tmp = rest.trim_start_matches(|character| character != '/');
-            self.visible_name(format!("/tmp{below_tmp}").as_bytes())
+            // The name of an emulated directory ends with its path, with `+` for each slash.
+            let (name, below) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
+            let dir = name.trim_start_matches(|character| character != '+');
+            self.visible_name((dir.replace('+', "/") + below).as_bytes())
         } else if let Some((dir, _)) = path.split_once("/#") {
             // The name of an `O_TMPFILE` is its inode number.
             format!("{dir}/#")

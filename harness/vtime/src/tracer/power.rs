@@ -36,10 +36,10 @@ impl World {
         for other in machine {
             let state = &mut self.nodes[other];
             state.power_lost_ns = Some(self.now_ns);
-            state.tmp = None;
-            if state.has_used_tmp {
-                self.diagnostics
-                    .record_note(Some(other), "wrote to /tmp, which a power loss empties");
+            state.tmp_dirs.clear();
+            if let Some(dir) = state.used_tmp_dir {
+                let note = format!("wrote to {dir}, which a power loss empties");
+                self.diagnostics.record_note(Some(other), note);
             }
         }
 
@@ -69,7 +69,7 @@ impl World {
     /// Forgets the unsynced changes and the `/tmp` of a killed node, so that the caller can replace
     /// its files. This also works without simulated disks.
     pub fn forget_disk(&mut self, node: usize) {
-        self.nodes[node].tmp = None;
+        self.nodes[node].tmp_dirs.clear();
         self.disks.remove(&self.nodes[node].directory);
     }
 

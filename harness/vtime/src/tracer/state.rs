@@ -366,10 +366,10 @@ pub(crate) struct Node {
     pub(crate) shm_parent: Option<PathBuf>,
     /// See `Sandbox::tmp_entries`.
     pub(crate) tmp_entries: Option<Vec<PathBuf>>,
-    /// The `/tmp` of the latest start, if the sandbox mounts one. This handle keeps it alive.
-    pub(crate) tmp: Option<cap_std::fs::Dir>,
-    /// Whether the node has opened a file in `/tmp` for writing.
-    pub(crate) has_used_tmp: bool,
+    /// The temporary directories that the sandbox has mounted. These handles keep them alive.
+    pub(crate) tmp_dirs: BTreeMap<&'static str, cap_std::fs::Dir>,
+    /// The latest temporary directory in which the node has opened a file for writing.
+    pub(crate) used_tmp_dir: Option<&'static str>,
     /// The time at which the node's machine last lost power.
     pub(crate) power_lost_ns: Option<TimeNs>,
     /// The threads that `F_SETOWN` has named.

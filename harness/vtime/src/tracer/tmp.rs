@@ -1,4 +1,4 @@
-//! Keeps a node's `/tmp` across restarts, although each start gets a new one from the sandbox.
+//! Keeps a node's temporary files across restarts, although the sandbox of each start has none.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -11,27 +11,29 @@ use super::disk::entries::{MAX_DEPTH, copy_sparse, exists, open_file, open_root}
 use super::state::Node;
 use crate::sys::trace::Tid;
 
-/// Copies the files of the previous start to the `/tmp` of a node's new process, which has not run
-/// yet. The size of that file system limits the work.
+/// Copies the temporary files of the previous start for a node's new process, which has not run
+/// yet. The size of their file systems limits the work.
 pub(super) fn carry_over(node: &mut Node, tid: Tid) -> io::Result<()> {
     if node.init.is_none() {
         return Ok(());
     }
-    let Ok(new) = open_root(format!("/proc/{tid}/root/tmp").as_ref()) else {
-        return Ok(());
-    };
 
-    let result = match &node.tmp {
-        Some(old) => Copier {
-            from: old,
-            to: &new,
-            first_names: BTreeMap::new(),
+    let mut first_error = Ok(());
+    for dir in sandbox::TMP_DIRS {
+        let Ok(new) = open_root(format!("/proc/{tid}/root{dir}").as_ref()) else {
+            continue;
+        };
+        if let Some(old) = node.tmp_dirs.get(dir) {
+            let mut copier = Copier {
+                from: old,
+                to: &new,
+                first_names: BTreeMap::new(),
+            };
+            first_error = first_error.and(copier.copy_directory(Path::new(".")));
         }
-        .copy_directory(Path::new(".")),
-        None => Ok(()),
-    };
-    node.tmp = Some(new);
-    result
+        node.tmp_dirs.insert(dir, new);
+    }
+    first_error
 }
 
 /// A copy of one tree into another.

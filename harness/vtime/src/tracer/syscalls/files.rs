@@ -163,7 +163,9 @@ fn record_open(world: &mut World, call: &Syscall, path: &Path, flags: i32) {
     let node = world.node_index(call.thread);
     world.nodes[node].has_random_device |= path.as_os_str().as_encoded_bytes().ends_with(b"random");
     if flags & (libc::O_WRONLY | libc::O_RDWR) != 0 {
-        world.nodes[node].has_used_tmp |= call.given_path.starts_with(b"/tmp/");
+        if let Some((dir, _)) = paths::split_tmp_dir(&call.given_path) {
+            world.nodes[node].used_tmp_dir = Some(dir);
+        }
         record_external_write(&mut world.nodes[node], path);
     } else if flags & libc::O_DIRECTORY == 0
         && resolver_file(&call.given_path, world.network.hosts()).is_none()

@@ -206,7 +206,7 @@ fn private_path(world: &World, call: &Syscall, path: &[u8]) -> Option<Vec<u8>> {
         return Some([shm.as_os_str().as_bytes(), rest].concat());
     }
 
-    let rest = strip_directory(path, b"/tmp")?;
+    let (dir, rest) = split_tmp_dir(path)?;
     let shared_entries = node.tmp_entries.as_ref()?;
     let given = Path::new(OsStr::from_bytes(path));
     if shared_entries.iter().any(|entry| given.starts_with(entry)) {
@@ -214,11 +214,17 @@ fn private_path(world: &World, call: &Syscall, path: &[u8]) -> Option<Vec<u8>> {
     }
 
     let shm = ensure_subdirectory(parent, NODE_SHM_DIR);
-    let tmp = ensure_subdirectory(
-        &shm,
-        &format!("tmp-{index}-{}", node.power_lost_ns.unwrap_or(0)),
-    );
+    let boot = node.power_lost_ns.unwrap_or(0);
+    let name = format!("tmp-{index}-{boot}{}", dir.replace('/', "+"));
+    let tmp = ensure_subdirectory(&shm, &name);
     Some([tmp.as_os_str().as_bytes(), rest].concat())
+}
+
+/// Splits a path into one of [`sandbox::TMP_DIRS`] and the rest.
+pub(super) fn split_tmp_dir(path: &[u8]) -> Option<(&'static str, &[u8])> {
+    sandbox::TMP_DIRS
+        .into_iter()
+        .find_map(|dir| Some((dir, strip_directory(path, dir.as_bytes())?)))
 }
 
 /// Returns the rest of a path at or below `directory`, which is empty or starts with a slash.
