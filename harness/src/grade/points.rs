@@ -5,7 +5,9 @@ use std::cmp::Reverse;
 use checker::Verdict;
 use checker::report::{AnomalyKind, CheckCategory, Score};
 use results::VerdictDocument;
-use results::document::{GradeDocument, ItemCause, ItemResult, Mismatch, NodeReport, StopReason};
+use results::document::{
+    DeterminismLevel, GradeDocument, ItemCause, ItemResult, Mismatch, NodeReport, StopReason,
+};
 use workloads::suite::transcript::{TranscriptResult, render_side_by_side};
 use workloads::suite::{Item, Suite, transcript};
 
@@ -258,14 +260,18 @@ fn check_expectation(run: &Result<VerdictDocument, String>, expect: Verdict) -> 
 }
 
 /// Returns the note of a valid run. It joins the summaries of the measurements and of any check
-/// that warns about a result which Maelstrom would accept.
+/// that warns about a result which Maelstrom would accept, and names a busy loop.
 fn valid_run_note(run: &VerdictDocument) -> String {
     let mut summaries = Vec::new();
     for check in &run.checks {
         let is_measurement = matches!(check.name.as_str(), "limits" | "bandwidth");
         if is_measurement || check.stats.contains_key(workloads::MAELSTROM_PASSES) {
-            summaries.push(check.summary.as_str());
+            summaries.push(check.summary.clone());
         }
+    }
+    if run.level == DeterminismLevel::Virtual {
+        let reasons = run.level_reasons.join("; ");
+        summaries.push(format!("Note: a replay may differ. {reasons}."));
     }
     summaries.join(" ")
 }

@@ -14,6 +14,7 @@ pub(crate) mod futex;
 pub(crate) mod go_monitor;
 pub(crate) mod ids;
 pub(crate) mod interfaces;
+pub(crate) mod load;
 pub(crate) mod paths;
 pub(crate) mod poll_backoff;
 pub(crate) mod runtimes;

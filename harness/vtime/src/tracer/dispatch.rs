@@ -10,6 +10,7 @@ use crate::command::TimeNs;
 use crate::memory::TraceeMemory;
 use crate::model::burst::Burst;
 use crate::model::clock::add_timer_slack;
+use crate::model::load::WAKEUP_WORK;
 use crate::sys::trace;
 use crate::sys::trace::{Stop, WaitResult};
 
@@ -50,7 +51,11 @@ impl World {
         thread.must_yield = false;
         thread.burst.futex_calls = 0;
 
-        match std::mem::replace(&mut thread.resume, ResumeAction::Continue) {
+        let resume = std::mem::replace(&mut thread.resume, ResumeAction::Continue);
+        if blocked_at_ns.is_some() {
+            self.charge_load(id, WAKEUP_WORK);
+        }
+        match resume {
             ResumeAction::RetrySyscall => self.handle_syscall(id, true),
             ResumeAction::Continue => self.resume_thread(id),
         }

@@ -10,6 +10,7 @@ use crate::arch::{self, Registers};
 use crate::model::aio::AioState;
 use crate::model::burst::Burst;
 use crate::model::entropy::Entropy;
+use crate::model::load::Load;
 use crate::model::poll_backoff::PollBackoff;
 use crate::model::signals::{SignalActions, ThreadSignals};
 use crate::model::timers::TimerQueue;
@@ -62,6 +63,7 @@ impl World {
                 parent.signal_actions.clone()
             }),
             poll_backoff: PollBackoff::default(),
+            load: Load::default(),
             has_yielded: parent_process.is_some_and(|parent| parent.has_yielded),
             timer_fds: BTreeMap::new(),
             posix_timers: BTreeMap::new(),

@@ -17,6 +17,7 @@ use crate::model::burst::Burst;
 use crate::model::clock::{NodeClock, RESOLUTION_NS};
 use crate::model::entropy::Entropy;
 use crate::model::go_monitor::GoMonitor;
+use crate::model::load::Load;
 use crate::model::poll_backoff::PollBackoff;
 use crate::model::signals::{SignalActions, ThreadSignals};
 use crate::model::switch_log::SwitchIndex;
@@ -261,6 +262,7 @@ pub(crate) struct Process {
     pub(crate) entropy: Entropy,
     pub(crate) signal_actions: SignalActions,
     pub(crate) poll_backoff: PollBackoff,
+    pub(crate) load: Load,
     /// Whether the process has ever yielded. `PageState::has_runnable_sibling` is only computed
     /// once it has.
     pub(crate) has_yielded: bool,
@@ -281,6 +283,12 @@ pub(crate) struct Process {
 }
 
 impl Process {
+    /// Advances the local time to `time_ns` if it is behind.
+    pub(crate) fn idle_until(&mut self, time_ns: TimeNs) {
+        self.load.on_idle(time_ns.saturating_sub(self.local_ns));
+        self.local_ns = self.local_ns.max(time_ns);
+    }
+
     /// Returns the local time as others see it.
     pub(crate) fn event_time_ns(&self) -> TimeNs {
         self.local_ns - self.local_ns % RESOLUTION_NS

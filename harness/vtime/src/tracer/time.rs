@@ -1,18 +1,21 @@
 //! The global virtual clock, per-process local time, and timer expiration.
 
-use super::state::{ProcessId, ThreadId, TimerKey};
+use super::state::{Process, ProcessId, ThreadId, TimerKey};
 use super::syscalls::{complete_requests, fd_probe, injected_io};
 use super::{World, go_runtime};
 use crate::command::TimeNs;
 use crate::image::page::{self, PageState, WAKE_SLOT_OPEN};
 use crate::memory::TraceeMemory;
-use crate::model::clock::{ClockKind, NodeClock, busy_read_jitter_ns, read_cost_ns};
+use crate::model::clock::{ClockKind, NodeClock, RESOLUTION_NS, busy_read_jitter_ns, read_cost_ns};
 use crate::model::timers::ExpiredTimer;
 use crate::sys::fd::eventfd_add;
 
 /// Limit on the time in a clock page, which its process can overwrite. It is about two years, so
 /// that sums of times cannot overflow.
 const MAX_PAGE_TIME_NS: TimeNs = 1 << 56;
+
+/// The cost of a process's work from which the result of the run mentions it.
+const NOTABLE_LOAD_NS: TimeNs = 100_000_000;
 
 impl World {
     /// Advances the clock to `time_ns`, unless that is in the past, and fires expired timers.
@@ -100,6 +103,7 @@ impl World {
 
     /// Charges the thread's process for reading `clock`, and returns its new local time.
     pub(crate) fn read_clock(&mut self, id: ThreadId, clock: i32) -> TimeNs {
+        self.charge_load(id, 0);
         self.charge_time(id, read_cost_ns(clock, self.thread_process(id).local_ns));
         if self.is_ahead(id) {
             self.charge_time(id, busy_read_jitter_ns(self.now_ns));
@@ -113,6 +117,32 @@ impl World {
         let process = self.thread_process_mut(id);
         process.local_ns += ns;
         process.cpu_ns += ns;
+    }
+
+    /// Charges a busy process for `work` and for its clock reads. Call this only at stops that are
+    /// the same in every run.
+    pub(super) fn charge_load(&mut self, id: ThreadId, work: u64) {
+        let process = self.thread_process_mut(id);
+        let was_notable = process.load.total_ns >= NOTABLE_LOAD_NS;
+        let cost_ns = process.load.charge(work, process.poll_backoff.empty_polls);
+        if !was_notable && process.load.total_ns >= NOTABLE_LOAD_NS {
+            let note = "ran in a busy loop, so its computation took more and more virtual time";
+            self.diagnostics
+                .record_note(Some(self.node_index(id)), note);
+        }
+        // The nanoseconds of the local time count cheap clock reads.
+        self.charge_time(id, cost_ns - cost_ns % RESOLUTION_NS);
+    }
+
+    /// Returns the local time after which clock reads trap. Those of a busy process trap sooner,
+    /// because the charge for them must also fit into the lookahead.
+    fn page_limit_ns(&self, process: &Process) -> TimeNs {
+        let limit_ns = self.now_ns + self.settings.lookahead_ns;
+        let start_ns = process
+            .local_ns
+            .saturating_sub(process.load.page_ns)
+            .min(limit_ns);
+        start_ns + (limit_ns - start_ns) / (1 + process.load.ns_per_unit())
     }
 
     /// Charges virtual time for an empty poll, so that busy-waiting advances the clock.
@@ -191,6 +221,7 @@ impl World {
         let page_ns = page.local_ns.min(MAX_PAGE_TIME_NS);
         let elapsed_ns = page_ns.saturating_sub(process.local_ns);
         process.cpu_ns += elapsed_ns;
+        process.load.page_ns += elapsed_ns;
         // The page's code counts time on the node's clock, without drift. Convert it to world time,
         // so that a drifting clock never reads less than a value that the page already returned.
         process.local_ns += clock.to_world_duration_ns(elapsed_ns);
@@ -235,7 +266,7 @@ impl World {
 
         PageState {
             local_ns: process.local_ns,
-            limit_ns: self.now_ns + self.settings.lookahead_ns,
+            limit_ns: self.page_limit_ns(process),
             empty_polls: process.poll_backoff.empty_polls,
             calls: process.page_calls,
             has_runnable_sibling: process.has_yielded && self.has_ready_sibling(id),

@@ -87,8 +87,8 @@ impl World {
             deadline_ns.is_some_and(|ns| ns <= self.now_ns),
             "a wait never times out early"
         );
-        let process = self.thread_process_mut(id);
-        process.local_ns = process.local_ns.max(deadline_ns.unwrap_or(0));
+        self.thread_process_mut(id)
+            .idle_until(deadline_ns.unwrap_or(0));
         match wait {
             WaitReason::Futex => {
                 self.futexes.cancel(id);
@@ -131,8 +131,7 @@ impl World {
                 WaitProgress::Retry => self.make_ready(id, ResumeAction::RetrySyscall),
                 WaitProgress::Complete(result) => {
                     let now_ns = self.now_ns;
-                    let process = self.thread_process_mut(id);
-                    process.local_ns = process.local_ns.max(now_ns);
+                    self.thread_process_mut(id).idle_until(now_ns);
                     blocked::write_remaining_timeout(self, id);
                     self.complete_wait(id, result);
                 }
@@ -217,7 +216,6 @@ impl World {
         self.nodes.may_wake.insert(node);
         self.nodes.may_have_events.insert(node);
         let now_ns = self.now_ns.next_multiple_of(RESOLUTION_NS);
-        let process = self.thread_process_mut(id);
-        process.local_ns = process.local_ns.max(now_ns);
+        self.thread_process_mut(id).idle_until(now_ns);
     }
 }
