@@ -63,7 +63,9 @@ pub(super) fn create_run_dir(
     }
 
     let mut document = match clock {
-        SelectedClock::Virtual(_) => environment::capture_virtual_time(program, settings),
+        SelectedClock::Virtual(_) => {
+            environment::capture_virtual_time(program, plan.visible_cpus(), settings)
+        }
         SelectedClock::Real(_) => {
             environment::capture_real_time(program, &directory.path().join(NODES_DIR), settings)
         }

@@ -42,11 +42,13 @@ fn assert_verdict(env: &TestEnv, args: &str, verdict: &str) {
             run["summary"]
         );
         assert_eq!(run["level"], "exact", "{args}, seed {seed}");
-        assert_eq!(
-            run["warnings"].as_array().and_then(|all| all.first()),
-            None,
-            "{args}"
-        );
+        // The fixtures do loop, for example around Go's collector.
+        for warning in run["warnings"].as_array().into_iter().flatten() {
+            assert!(
+                warning.to_string().contains("busy loop"),
+                "{args}: {warning}"
+            );
+        }
 
         let checks = run["checks"].as_array().expect("checks");
         let replay = checks

@@ -49,6 +49,14 @@ impl Plan {
         bits % MAX_START_DELAY_NS
     }
 
+    /// Returns the number of CPUs that programs see. With one, thread pools are serial.
+    pub fn visible_cpus(&self) -> u32 {
+        match self.options.explore {
+            Some(_) => 2 + (self.seed.stream("cpus").next_u64() % 3) as u32,
+            None => 1,
+        }
+    }
+
     /// Returns the limit on the sum of exploration's long stalls. A run has none if it sets limits
     /// that no pause excuses.
     pub fn stall_budget_ns(&self) -> u64 {

@@ -55,11 +55,15 @@ const VIRTUAL_CLOCK: &str = "vtime/9";
 /// Captures the environment of a run in virtual time. The nodes' directories are omitted, because
 /// their paths are constant.
 #[must_use]
-pub fn capture_virtual_time(program: &Program, settings: &Settings) -> EnvironmentDocument {
+pub fn capture_virtual_time(
+    program: &Program,
+    visible_cpus: u32,
+    settings: &Settings,
+) -> EnvironmentDocument {
     let current_dir = std::env::current_dir().unwrap_or_default();
     let nodes = NodeEnvironment {
         clock: VIRTUAL_CLOCK,
-        visible_cpus: vtime::Settings::default().visible_cpus,
+        visible_cpus,
         variables: &recorded_environment(program, settings),
         directory: &current_dir,
         nodes_dir: None,

@@ -33,13 +33,15 @@ pub(crate) enum Instrumentation {
         entry: u64,
     },
     Breakpoints(Breakpoints),
+    /// The process is Node.js, and these threads have an event loop.
+    EventLoops(BTreeSet<Tid>),
 }
 
 impl Instrumentation {
     /// Returns the state of a forked child, which has the same code but none of the other threads.
     pub(super) fn fork(&self) -> Self {
         match self {
-            Self::None => Self::None,
+            Self::None | Self::EventLoops(_) => Self::None,
             Self::Pending { entry } => Self::Pending { entry: *entry },
             Self::Breakpoints(parent) => {
                 Self::Breakpoints(Breakpoints::new(Rc::clone(&parent.program), parent.bias))

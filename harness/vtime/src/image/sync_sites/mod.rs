@@ -58,6 +58,8 @@ pub(crate) enum Unexplorable {
     NoSites,
     #[error("Java is not supported")]
     Java,
+    #[error("the workers of Node.js are not supported")]
+    NodeWorkers,
     #[error("Python did not load the hook, which -E, -I and -S prevent")]
     PythonHook,
 }

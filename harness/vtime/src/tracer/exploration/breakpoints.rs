@@ -7,7 +7,7 @@
 //! `runtime.asyncPreempt`. It then returns to its breakpoint, and is preempted again until its time
 //! is up.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
@@ -89,7 +89,11 @@ impl World {
         let path = fs::read_link(format!("/proc/{tid}/exe")).unwrap_or_default();
         let result = match runtimes::from_name(&path) {
             // The threads belong to the runtime.
-            Runtime::Node => return,
+            Runtime::Node => {
+                self.thread_process_mut(id).instrumentation =
+                    Instrumentation::EventLoops(BTreeSet::new());
+                return;
+            }
             Runtime::Python => Err(Unexplorable::PythonHook),
             Runtime::Java => Err(Unexplorable::Java),
             Runtime::Go | Runtime::Native => {
@@ -106,22 +110,40 @@ impl World {
                 self.thread_process_mut(id).instrumentation =
                     Instrumentation::Breakpoints(breakpoints);
             }
-            Err(reason) => {
-                let note = format!(
-                    "has threads that --explore switched only at system calls, and not at locks, \
-                     because {reason}"
-                );
-                self.diagnostics
-                    .record_note(Some(self.node_index(id)), note);
+            Err(reason) => self.note_unexplorable(id, &reason),
+        }
+    }
+
+    /// Handles an `epoll_ctl` call, by which a worker of Node.js is recognized.
+    pub(in crate::tracer) fn on_event_loop(&mut self, id: ThreadId) {
+        /// Those of the main thread, and of the scheduler for delayed tasks.
+        const RUNTIME_LOOPS: usize = 2;
+
+        let tid = self.thread(id).tid;
+        let instrumentation = &mut self.thread_process_mut(id).instrumentation;
+        if let Instrumentation::EventLoops(threads) = instrumentation {
+            threads.insert(tid);
+            if threads.len() > RUNTIME_LOOPS {
+                *instrumentation = Instrumentation::None;
+                self.note_unexplorable(id, &Unexplorable::NodeWorkers);
             }
         }
+    }
+
+    fn note_unexplorable(&mut self, id: ThreadId, reason: &Unexplorable) {
+        let note = format!(
+            "has threads that --explore switched only at system calls, and not at locks, because \
+             {reason}"
+        );
+        self.diagnostics
+            .record_note(Some(self.node_index(id)), note);
     }
 
     /// Returns the breakpoints of the thread's process, if it has any.
     pub(in crate::tracer) fn breakpoints(&mut self, id: ThreadId) -> Option<&mut Breakpoints> {
         match &mut self.thread_process_mut(id).instrumentation {
             Instrumentation::Breakpoints(breakpoints) => Some(breakpoints),
-            Instrumentation::Pending { .. } | Instrumentation::None => None,
+            _ => None,
         }
     }
 

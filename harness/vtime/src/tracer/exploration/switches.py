@@ -11,6 +11,7 @@ from builtins import any, hasattr, hash, len, list, type
 
 SWITCH, OVERTAKERS = 101, 102
 LIBRARIES = ("/lib/python", "/lib64/python", "-packages/", "<frozen", "/virtual-hooks/")
+JOB_FILES = ("/threading.py", "/concurrent/futures/thread.py")
 CALLS = "CALL CALL_METHOD CALL_FUNCTION CALL_FUNCTION_KW CALL_FUNCTION_EX"
 JUMPS = "JUMP_BACKWARD JUMP_ABSOLUTE POP_JUMP_BACKWARD_IF_TRUE POP_JUMP_BACKWARD_IF_FALSE"
 # The flags of generators and coroutines, which do not always check for a switch when they resume.
@@ -44,6 +45,15 @@ def file_name(frame):
     return file_names[path]
 
 
+def starts_job(code):
+    """Returns whether a thread or a pool starts its work here, which may have no code of the program."""
+    return code.co_name == "run" and code.co_filename.endswith(JOB_FILES)
+
+
+def describe_line(frame):
+    return f"{frame.f_code.co_filename.rpartition('/')[2]}:{frame.f_lineno or 0}"
+
+
 class Tracer:
     """Traces one thread."""
 
@@ -67,6 +77,8 @@ class Tracer:
             shown = frame
         elif has_traced_caller:
             shown = frame.f_back
+        elif starts_job(frame.f_code):
+            shown = frame
         else:
             return None
 
@@ -116,19 +128,18 @@ class Tracer:
 
     def on_switch_point(self, frame, shown):
         """May suspend the thread in `frame`. The report names the line of the frame `shown`."""
-        line = shown.f_lineno or 0
         # Neither names nor line numbers may change the schedule.
         site = len(shown.f_code.co_code) << 16 | max(shown.f_lasti, 0)
         count = self.visits[site] = self.visits.get(site, 0) + 1
         if (hash((seed, self.number, site, count)) >> 16) % one_in == 0:
-            self.switch(f"{site} {file_name(shown)}:{line}")
+            self.switch(f"{site} {describe_line(shown)}")
             # These versions write a copy of the variables back, which would undo the changes that
             # other threads have made to a closure. Reading the attribute renews the copy.
             if sys.version_info < (3, 11):
                 frame.f_locals
 
         if suspended:
-            visit = f"{self.number} {file_name(shown)}:{line}"
+            visit = f"{self.number} {describe_line(shown)}"
             for visits in list(suspended.values()):
                 if len(visits) < MAX_VISITS:
                     visits[visit] = None
@@ -146,7 +157,7 @@ class Tracer:
 def on_event(code, offset, is_switch_point):
     """Handles an event of sys.monitoring, on behalf of its callback."""
     frame = sys._getframe(2)
-    if not file_name(frame):
+    if not file_name(frame) and not starts_job(code):
         return sys.monitoring.DISABLE
 
     key = code.co_filename, code.co_firstlineno, offset, is_switch_point

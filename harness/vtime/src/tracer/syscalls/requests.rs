@@ -42,3 +42,9 @@ pub(super) fn prlimit(world: &mut World, call: &Syscall) -> SyscallAction {
     }
     pids::translate_first_arg(world, call)
 }
+
+/// Observes `epoll_ctl`, which is a switch point.
+pub(super) fn epoll_ctl(world: &mut World, call: &Syscall) -> SyscallAction {
+    world.on_event_loop(call.thread);
+    SyscallAction::PassThrough
+}

@@ -7,7 +7,7 @@ use super::conditions::*;
 use super::row::{Row, Wait};
 use crate::arch::legacy;
 use crate::tracer::syscalls::PathArg::{At, Cwd, Target};
-use crate::tracer::syscalls::condition::Condition::{Not, OnNetwork};
+use crate::tracer::syscalls::condition::Condition::{Exploring, Not, OnNetwork};
 use crate::tracer::syscalls::disk::DiskEffect::{self, Name, Sync, Write};
 use crate::tracer::syscalls::disk::{NameChange, SyncCall, WriteCall};
 use crate::tracer::syscalls::metadata::StatCall;
@@ -355,7 +355,7 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
     Row::allow(libc::SYS_lseek).switch_point(),
     Row::allow(libc::SYS_close).switch_point(),
     Row::allow(libc::SYS_shutdown).switch_point(),
-    Row::allow(libc::SYS_epoll_ctl).switch_point(),
+    Row::trap(libc::SYS_epoll_ctl, requests::epoll_ctl).only_if(Exploring),
     Row::allow(libc::SYS_pipe2).switch_point(),
     Row::allow(libc::SYS_socketpair).switch_point(),
     Row::allow(libc::SYS_dup).switch_point(),
