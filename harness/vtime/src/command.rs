@@ -49,6 +49,9 @@ pub struct Settings {
     /// Whether to report [`EventKind::FileEvent`], which requires `disks`, and to record
     /// `World::timeouts_s`.
     pub watches_events: bool,
+    /// Whether small writes are trapped too, except those to logs. That makes the times of files
+    /// and the errors of closed connections exact. Also records `World::used_paths`.
+    pub is_precise: bool,
 }
 
 impl Default for Settings {
@@ -65,6 +68,7 @@ impl Default for Settings {
             stagger_nodes: false,
             disks: None,
             watches_events: false,
+            is_precise: false,
         }
     }
 }

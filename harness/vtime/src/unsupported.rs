@@ -2,9 +2,10 @@
 //! `ptrace` is forbidden, so callers need no conditional compilation.
 #![expect(missing_docs, reason = "uncallable stubs, documented in `tracer`")]
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::env::consts::{ARCH, OS};
+use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -75,6 +76,7 @@ impl World {
         fn pdb_prompt_count() -> u64;
         fn aliases() -> &PathAliases;
         fn opened_files() -> &BTreeSet<PathBuf>;
+        fn used_paths() -> &BTreeMap<OsString, bool>;
         fn is_self_contained(usize) -> bool;
         fn diagnostics() -> &Diagnostics;
         fn determinism() -> Determinism;

@@ -1,7 +1,6 @@
 //! Device numbers, inode numbers and timestamps that do not depend on the host's file systems.
 //!
-//! The tracer is not notified of file writes. A change is timestamped with the node's time at which
-//! a program first observes it.
+//! A file that still has the host's time gets the node's time at which a program first observes it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -177,6 +176,8 @@ impl FileTable {
 fn is_mutable(volume: Volume, host: HostMetadata) -> bool {
     match volume {
         Volume::Nodes | Volume::SharedMemory => true,
+        // A program has created it, and it has a virtual time.
+        Volume::System if host.key.created_ns != 0 && !host.is_recent => true,
         Volume::System | Volume::Program => host.kind == libc::S_IFREG,
         Volume::Kernel => false,
     }

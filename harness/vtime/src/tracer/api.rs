@@ -1,6 +1,7 @@
 //! The caller's commands and queries. `run`, `time`, `power` and `inspection` have the others.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -218,6 +219,13 @@ impl World {
     #[must_use]
     pub fn opened_files(&self) -> &BTreeSet<PathBuf> {
         self.files.opened_files()
+    }
+
+    /// Returns the real, absolute paths that system calls have named, and whether any was to change
+    /// the file. Requires [`crate::Settings::is_precise`].
+    #[must_use]
+    pub fn used_paths(&self) -> &BTreeMap<OsString, bool> {
+        &self.files.used_paths
     }
 
     /// Returns the directory of the stubs for `/proc` files, or `None` if it cannot be created.

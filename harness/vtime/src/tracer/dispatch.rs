@@ -313,6 +313,7 @@ impl World {
             has_hosts: self.network.has_hosts(),
             has_disks: self.settings.disks.is_some(),
             explores: self.is_exploring(),
+            is_precise: self.settings.is_precise,
         }
     }
 

@@ -1,9 +1,11 @@
 //! The names under which programs see their directories, and the files that they have used.
 
-use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
 
 use crate::aliases::PathAliases;
+use crate::command::TimeNs;
 use crate::host_time::host_time_ns;
 use crate::model::files::FileTable;
 use crate::model::footprint::{Footprint, total_bytes};
@@ -21,6 +23,15 @@ pub(crate) struct FileView {
     pub(super) stubs: StubDir,
     /// The virtual metadata of the files that programs have examined.
     pub(super) table: FileTable,
+    /// The files whose times are yet to be corrected, by node and real path. Each has the reading
+    /// of the node's wall clock at its last change.
+    pub(super) changed_paths: BTreeMap<(usize, PathBuf), TimeNs>,
+    /// The time at which the first of them was changed.
+    pub(super) first_change_ns: TimeNs,
+    /// Whether a program uses inotify.
+    pub(super) has_watcher: bool,
+    /// See `World::used_paths`.
+    pub(super) used_paths: BTreeMap<OsString, bool>,
     aliases: PathAliases,
     opened_files: BTreeSet<PathBuf>,
     created_at_ns: i128,
@@ -31,6 +42,10 @@ impl FileView {
         Self {
             stubs: StubDir::default(),
             table: FileTable::default(),
+            changed_paths: BTreeMap::new(),
+            first_change_ns: 0,
+            has_watcher: false,
+            used_paths: BTreeMap::new(),
             aliases: PathAliases::default(),
             opened_files: BTreeSet::new(),
             created_at_ns: host_time_ns(),
@@ -40,6 +55,12 @@ impl FileView {
     /// Returns the earliest real timestamp that a change during the run can have.
     pub(super) fn earliest_timestamp_ns(&self) -> i128 {
         self.created_at_ns - TIMESTAMP_LAG_NS
+    }
+
+    /// Returns whether the host's clock has given a file this time during the run.
+    pub(super) fn is_recent(&self, modified_ns: i128) -> bool {
+        modified_ns >= self.earliest_timestamp_ns()
+            && !self.table.explicit_times_ns.contains(&modified_ns)
     }
 
     /// Records that a file has been given a virtual time. If the run's date is not in the past,
@@ -65,6 +86,12 @@ impl FileView {
     pub(super) fn record_opened_file(&mut self, path: PathBuf) {
         if self.opened_files.len() < MAX_OPENED_FILES {
             self.opened_files.insert(path);
+        }
+    }
+
+    pub(super) fn record_used_path(&mut self, path: &Path, is_change: bool) {
+        if self.used_paths.len() < MAX_OPENED_FILES {
+            *self.used_paths.entry(path.into()).or_default() |= is_change;
         }
     }
 

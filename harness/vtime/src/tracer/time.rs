@@ -1,7 +1,7 @@
 //! The global virtual clock, per-process local time, and timer expiration.
 
 use super::state::{Process, ProcessId, ThreadId, TimerKey};
-use super::syscalls::{complete_requests, fd_probe, injected_io};
+use super::syscalls::{changes, complete_requests, fd_probe, injected_io};
 use super::{World, go_runtime};
 use crate::command::TimeNs;
 use crate::image::page::{self, PageState, WAKE_SLOT_OPEN};
@@ -27,6 +27,7 @@ impl World {
                 to_ns = time_ns,
                 "advancing the clock"
             );
+            changes::on_advance(self, time_ns);
             self.now_ns = time_ns;
             self.disks.write_back(time_ns);
         }

@@ -1,6 +1,8 @@
 //! Collects what programs have sent on their sockets.
 
+use std::net::Shutdown;
 use std::os::fd::{AsFd, AsRawFd};
+use std::os::unix::net::UnixStream;
 
 use bytes::Bytes;
 use hardware::socket::{End, SocketEvent};
@@ -107,10 +109,8 @@ impl Network {
 
         let node = state.node;
         let inode = owner.inode;
-        // A `close` hangs up, but a `shutdown` of the writing side does not.
         let is_aborted = || {
-            self.sockets[&inode].has_option(libc::SOL_SOCKET, libc::SO_LINGER)
-                && poll_all(&[(Some(stream.as_fd()), 0)]) == [true]
+            self.sockets[&inode].has_option(libc::SOL_SOCKET, libc::SO_LINGER) && is_closed(stream)
         };
 
         let event = match recv(stream.as_raw_fd(), &mut self.buffer, MsgFlags::MSG_DONTWAIT) {
@@ -137,6 +137,24 @@ impl Network {
         }
         self.report(node, event);
         has_data
+    }
+
+    /// Observes a write to the socket with this inode number, before it happens. Within a host, the
+    /// first write to a closed peer causes a reset at once, so the second one fails with `EPIPE`.
+    pub(crate) fn on_write(&mut self, inode: u64) -> Option<()> {
+        let socket = self.sockets.get(&inode)?;
+        let end = socket.end?;
+        let state = self.ends.get(&end)?;
+        if state.has_provoked_reset {
+            let (stream, _) = state.socket.as_ref()?;
+            return stream.shutdown(Shutdown::Read).ok();
+        }
+
+        let (peer_stream, _) = self.ends.get(&end.peer())?.socket.as_ref()?;
+        if self.is_local(state.node, socket.peer?.ip()) && is_closed(peer_stream) {
+            self.ends.get_mut(&end)?.has_provoked_reset = true;
+        }
+        Some(())
     }
 
     /// Removes the listeners that their programs have closed, and resets their backlogs.
@@ -185,4 +203,9 @@ impl Network {
             self.actions.push_back(Action::RetryWrite(thread));
         }
     }
+}
+
+/// Returns whether the program has closed its side. A `shutdown` for writing does not hang up.
+fn is_closed(stream: &UnixStream) -> bool {
+    poll_all(&[(Some(stream.as_fd()), 0)]) == [true]
 }

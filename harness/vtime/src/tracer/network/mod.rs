@@ -205,6 +205,8 @@ pub(crate) struct TracerEnd {
     is_throttled: bool,
     is_congested: bool,
     has_seen_eof: bool,
+    /// Whether the program has written since its peer on the same host closed the connection.
+    has_provoked_reset: bool,
     /// The options that were last reported.
     timeouts: Timeouts,
 }

@@ -6,6 +6,7 @@ pub(crate) struct Features {
     pub(crate) has_hosts: bool,
     pub(crate) has_disks: bool,
     pub(crate) explores: bool,
+    pub(crate) is_precise: bool,
 }
 
 /// A condition on a system call. An argument is given by its index. Except in a pointer, only its

@@ -4,8 +4,8 @@ use syscalls::Sysno;
 
 use super::table::{self, Handler, Row};
 use super::{
-    Syscall, SyscallAction, disk, fail_with, hooks, metadata, multiplex, net, nonblocking, paths,
-    reads, writes,
+    Syscall, SyscallAction, changes, disk, fail_with, hooks, metadata, multiplex, net, nonblocking,
+    paths, reads, writes,
 };
 use crate::memory::TraceeMemory;
 use crate::tracer::World;
@@ -86,6 +86,7 @@ fn choose_action(world: &mut World, call: &Syscall, row: &Row) -> SyscallAction 
     if let Some(errno) = call.path_errno {
         return fail_with(errno);
     }
+    changes::observe(world, call, row);
     if let Some(effect) = row.disk_effect
         && let Some(outcome) = disk::observe(world, call, effect)
     {

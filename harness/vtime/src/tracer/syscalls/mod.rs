@@ -8,6 +8,7 @@
 
 mod aio;
 pub(crate) mod blocked;
+pub(crate) mod changes;
 mod clocks;
 mod commands;
 mod condition;

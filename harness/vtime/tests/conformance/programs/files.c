@@ -14,6 +14,7 @@ static long ms_since(struct timespec before, struct timespec after) {
 }
 
 int main(void) {
+    unlink("a");
     long long begun = moment_of(CLOCK_REALTIME);
     int fd = open("a", O_RDWR | O_CREAT, 0600);
     struct stat first = told("a");

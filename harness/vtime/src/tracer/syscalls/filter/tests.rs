@@ -49,10 +49,11 @@ fn evaluate_at(ip: u64, architecture: u32, call: i64, args: [u64; 6]) -> u32 {
 }
 
 fn all_features() -> impl Iterator<Item = Features> {
-    (0..8).map(|bits| Features {
+    (0..16).map(|bits| Features {
         has_hosts: bits & 1 != 0,
         has_disks: bits & 2 != 0,
         explores: bits & 4 != 0,
+        is_precise: bits & 8 != 0,
     })
 }
 

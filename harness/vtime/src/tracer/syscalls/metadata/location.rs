@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use nix::sys::stat::{UtimensatFlags, utimensat};
 use nix::sys::time::TimeSpec;
+use sandbox::TMP_DIRS;
 
 use super::{SECOND_NS, has_path};
 use crate::sys::fd;
@@ -59,7 +60,21 @@ impl FileLocation {
         })
     }
 
-    /// Sets the modification time of the file, if it is below `dir`.
+    /// Locates the file that a node has at a real, absolute path.
+    pub(super) fn on_node(world: &World, node: usize, path: PathBuf) -> Self {
+        let has_root = world.nodes[node].init.is_some();
+        let process = world.nodes[node]
+            .main
+            .and_then(|id| world.tasks.processes().get(&id))
+            .filter(|_| has_root);
+        Self {
+            path,
+            follow_symlinks: false,
+            root: process.map(|process| format!("/proc/{}/root", process.tid).into()),
+        }
+    }
+
+    /// Sets the modification time of the file, if it is below `dir` or in a private `/tmp`.
     pub(super) fn set_modified(&self, dir: &Path, ns: i128) -> Option<()> {
         let handle = match &self.root {
             Some(root) => fd::open_in_root(root, &self.path, true).ok()?,
@@ -72,7 +87,9 @@ impl FileLocation {
 
         let link = format!("/proc/self/fd/{}", handle.as_raw_fd());
         let canonical = fs::read_link(&link).ok()?;
-        if !canonical.starts_with(dir) {
+        let is_private =
+            self.root.is_some() && TMP_DIRS.iter().any(|tmp| canonical.starts_with(tmp));
+        if !canonical.starts_with(dir) && !is_private {
             return None;
         }
         let time = TimeSpec::new((ns / SECOND_NS) as i64, (ns % SECOND_NS) as i64);

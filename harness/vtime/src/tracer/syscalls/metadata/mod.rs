@@ -9,7 +9,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 
 use super::disk::path_on_disk;
-use super::{Syscall, SyscallAction, fd_probe};
+use super::{Syscall, SyscallAction, changes, fd_probe};
 use crate::aliases::PROGRAM_ROOT;
 use crate::host_time::to_unix_ns;
 use crate::model::files::{FileKey, HostMetadata, VirtualMetadata, Volume, inode_number};
@@ -150,6 +150,7 @@ pub(super) fn handle(world: &mut World, call: &Syscall, stat: StatCall) -> Sysca
     if stat != StatCall::Statfs {
         fd_probe::on_lookup(world, call);
     }
+    changes::correct_times(world);
     if let Some(action) = emulate_stat(world, call, stat) {
         return action;
     }
@@ -176,6 +177,21 @@ fn file_key(metadata: &fs::Metadata) -> FileKey {
     }
 }
 
+/// Replaces the host's time of a file that `node` has changed.
+pub(super) fn correct_time(world: &mut World, node: usize, path: PathBuf, time_ns: i128) {
+    let location = FileLocation::on_node(world, node, path);
+    if let Ok(metadata) = location.metadata()
+        && (metadata.is_file() || metadata.is_dir())
+        && world
+            .files
+            .is_recent(metadata.modified().map_or(0, to_unix_ns))
+        && !world.files.table.mapped.contains(&file_key(&metadata))
+    {
+        location.set_modified(&world.nodes[node].directory, time_ns);
+        world.files.record_explicit_time(time_ns);
+    }
+}
+
 /// Handles `utimensat`.
 pub(super) fn set_times(world: &mut World, call: &Syscall) -> SyscallAction {
     record_access_time(world, call);
@@ -193,15 +209,6 @@ fn record_access_time(world: &mut World, call: &Syscall) {
     let Some(metadata) = read_metadata(world, call, flags) else {
         return;
     };
-
-    let node = world.node_index(call.thread);
-    if metadata.is_dir()
-        && let Some(path) = call.absolute_path()
-        && !path.starts_with(&world.nodes[node].directory)
-    {
-        let note = "set the times of a directory outside its own, which always look the same";
-        world.diagnostics.record_note(Some(node), note);
-    }
 
     let key = file_key(&metadata);
     if let Some(time_ns) = call.memory.read_timespec_ns(times) {
@@ -364,8 +371,7 @@ fn virtualize(
         kind,
         size: read_u64(buffer, layout.size),
         modified_ns,
-        is_recent: modified_ns >= start_ns
-            && !world.files.table.explicit_times_ns.contains(&modified_ns),
+        is_recent: world.files.is_recent(modified_ns),
     };
 
     let seen = observe(world, call, flags, real);

@@ -24,6 +24,7 @@ use nix::errno::Errno;
 use nix::sys::socket::{MsgFlags, UnixAddr, recv};
 
 use super::fd_probe::{FdProbe, fd_target, socket_inode};
+use super::unsupported::record_refusal;
 use super::{Buffer, Syscall, SyscallAction, Transfer, fail_with};
 use crate::image::page;
 use crate::model::addresses;
@@ -209,11 +210,20 @@ pub(super) fn send(
     transfer: Transfer,
     link: &[u8],
 ) -> Option<SyscallAction> {
-    if let Some(target) = Target::find(world, call, link)
-        && target.socket.protocol != Protocol::Tcp
-    {
-        let result = datagrams::send(world, call, transfer, &target);
-        return Some(result.unwrap_or_else(fail_with));
+    if let Some(target) = Target::find(world, call, link) {
+        if target.socket.protocol != Protocol::Tcp {
+            let result = datagrams::send(world, call, transfer, &target);
+            return Some(result.unwrap_or_else(fail_with));
+        }
+        if transfer.flags(call) & libc::MSG_OOB != 0 {
+            record_refusal(
+                world,
+                call.thread,
+                "urgent data (MSG_OOB)",
+                libc::EOPNOTSUPP,
+            );
+            return Some(fail_with(libc::EOPNOTSUPP));
+        }
     }
 
     // On a Unix socket, its destinations could bypass the network.

@@ -7,8 +7,9 @@ use crate::tracer::syscalls::condition::Condition::{self, *};
 /// flush at this size.
 pub(super) const IS_LARGE: Condition = AtLeast(2, 4096);
 
-/// A `sendto` that may block, or that has a destination.
-pub(super) const IS_LARGE_OR_ADDRESSED: Condition = Any(&[IS_LARGE, Not(&Equals(5, 0))]);
+/// A `sendto` that may block, or that has a destination or urgent data.
+pub(super) const IS_UNUSUAL_SEND: Condition =
+    Any(&[IS_LARGE, Not(&Equals(5, 0)), HasFlag(3, libc::MSG_OOB)]);
 
 /// A write to stderr, or to the stdout of a host.
 pub(super) const IS_LOG: Condition = Any(&[

@@ -2,7 +2,7 @@
 
 use crate::tracer::World;
 use crate::tracer::syscalls::condition::{Condition, Features};
-use crate::tracer::syscalls::disk::DiskEffect;
+use crate::tracer::syscalls::disk::{DiskEffect, WriteCall};
 use crate::tracer::syscalls::metadata::StatCall;
 use crate::tracer::syscalls::net::SocketCall;
 use crate::tracer::syscalls::nonblocking::RetriedCall;
@@ -223,13 +223,22 @@ impl Row {
         self
     }
 
+    /// Returns whether the call writes to the file or socket in its first argument.
+    pub(crate) fn writes_to_fd(&self) -> bool {
+        match self.disk_effect {
+            Some(DiskEffect::Write(call)) => !matches!(call, WriteCall::Splice),
+            Some(DiskEffect::Truncate) => true,
+            _ => matches!(self.handler, Handler::Send(_)),
+        }
+    }
+
     /// Returns the conditions of which one must hold for the filter to trap the call.
     pub(crate) fn trap_conditions(&self, features: Features) -> [Condition; 3] {
         let for_disks = match self.disk_effect {
             Some(_) => Condition::WithDisks,
             None => Condition::Never,
         };
-        let for_switching = if features.explores {
+        let for_switching = if features.explores || (features.is_precise && self.writes_to_fd()) {
             self.switch_condition
         } else {
             Condition::Never

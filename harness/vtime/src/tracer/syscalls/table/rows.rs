@@ -14,9 +14,9 @@ use crate::tracer::syscalls::metadata::StatCall;
 use crate::tracer::syscalls::net::SocketCall;
 use crate::tracer::syscalls::nonblocking::RetriedCall;
 use crate::tracer::syscalls::{
-    MaskArg, SyscallAction, Transfer, aio, clocks, commands, directories, fail_with, files,
-    futexes, host, ipc, metadata, net, paths, pids, poll_calls, process_groups, reads, requests,
-    signals, sleeps, timers, users, wait,
+    MaskArg, SyscallAction, Transfer, aio, changes, clocks, commands, directories, fail_with,
+    files, futexes, host, ipc, metadata, net, paths, pids, poll_calls, process_groups, reads,
+    requests, signals, sleeps, timers, users, wait,
 };
 
 /// The `libc` crate lacks this number on AArch64.
@@ -60,7 +60,7 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
         .on_disk(Write(WriteCall::Writev))
         .switch_point(),
     Row::send(libc::SYS_sendto, Transfer::Addressed)
-        .only_if(IS_LARGE_OR_ADDRESSED)
+        .only_if(IS_UNUSUAL_SEND)
         .translate(paths::translate_destination)
         .switch_point(),
     Row::send(libc::SYS_sendmsg, Transfer::Message)
@@ -219,7 +219,7 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
     Row::trap(libc::SYS_getdents64, directories::getdents),
     Row::trap(libc::SYS_getcwd, paths::getcwd),
     Row::pass(libc::SYS_chdir).paths(&[Cwd(0)]),
-    Row::pass(libc::SYS_inotify_add_watch).paths(&[Cwd(1)]),
+    Row::trap(libc::SYS_inotify_add_watch, changes::add_watch).paths(&[Cwd(1)]),
     Row::trap(libc::SYS_close_range, files::unshare_descriptors).only_if(UNSHARES),
     // File metadata.
     Row::stat(legacy::SYS_stat, StatCall::Stat).paths(&[Cwd(0)]),
