@@ -206,6 +206,14 @@ impl View {
         nearest.copied().unwrap_or(Access::Hidden)
     }
 
+    /// Returns whether the program finds anything at a canonical path that exists on the host.
+    #[must_use]
+    pub fn shows(&self, path: &Path) -> bool {
+        self.access(path).is_shared()
+            || self.traversed_dirs.contains(path)
+            || self.access_by_path.get(path) == Some(&Access::Private)
+    }
+
     /// Returns the entries of [`TMP_DIRS`] that are listed, or lead to a listed path.
     pub(crate) fn tmp_entries(&self) -> Vec<PathBuf> {
         self.traversed_dirs

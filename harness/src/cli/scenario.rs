@@ -6,11 +6,12 @@ use std::sync::Arc;
 use results::Exit;
 use sandbox::lookup;
 use workloads::loader::{FileLoader, is_scenario_file};
-use workloads::scenario::{BUILT_IN, built_in, escape_variables};
+use workloads::scenario::{BUILT_IN, COMMAND_NAME, built_in};
 use workloads::{Scenario, scenario_by_name, scenario_of, workload_names};
 
 use super::{FatalError, names, shipped_files, workload};
 use crate::prepare::scenario::check_packages;
+use crate::program::sandbox_policy::is_shared;
 use crate::program::settings::Fact;
 use crate::program::{Program, Settings};
 use crate::run::RunError;
@@ -79,20 +80,60 @@ fn load_with_files(
     loader.load_scenario(name, &complete_text).map_err(invalid)
 }
 
-/// Returns the scenario that runs `command` as a test, in a copy of the project.
-pub(crate) fn for_command(command: &[String]) -> Result<Arc<Scenario>, FatalError> {
-    const NAME: &str = "command";
-    const TIMEOUT_S: u32 = 600;
+/// Returns the scenario that runs `command` as a test, and the top of its project. The project is
+/// `dir`, or else the one that contains the current directory.
+pub(crate) fn for_command(
+    command: &[String],
+    dir: Option<&Path>,
+) -> Result<(Arc<Scenario>, PathBuf), FatalError> {
+    let cwd = std::env::current_dir()?;
+    let below_top = match dir {
+        Some(_) => Path::new(""),
+        None => cwd
+            .strip_prefix(find_project_top(&cwd))
+            .expect("the top is an ancestor"),
+    };
+    let (top, working_dir) = if below_top == Path::new("") {
+        (dir.unwrap_or(".".as_ref()).to_owned(), ".".into())
+    } else {
+        (
+            below_top.iter().map(|_| "..").collect(),
+            below_top.to_string_lossy(),
+        )
+    };
 
-    let words: Vec<String> = command.iter().map(|word| escape_variables(word)).collect();
-    let text = format!(
-        "[scenario]\nname = \"{NAME}\"\n\n[[process]]\nname = \"test\"\nphase = \"test\"\n\
-         dir = \".\"\ntimeout_s = {TIMEOUT_S}\ncommand = {}\n",
-        toml::Value::from(words)
-    );
-    FileLoader::default()
-        .load_scenario(NAME, &text)
-        .map_err(|errors| FatalError::invalid_file("scenario", NAME, &errors))
+    let text = Scenario::text_for_command(command, &working_dir, None);
+    let scenario = workloads::load_scenario(COMMAND_NAME, &text)
+        .map_err(|errors| FatalError::invalid_file("scenario", COMMAND_NAME, &errors))?;
+    Ok((scenario, top))
+}
+
+/// Returns the repository that contains `dir`, or else its outermost parent with a manifest.
+fn find_project_top(dir: &Path) -> &Path {
+    const MANIFESTS: [&str; 8] = [
+        "Cargo.toml",
+        "Gemfile",
+        "go.mod",
+        "go.work",
+        "package.json",
+        "pom.xml",
+        "pyproject.toml",
+        "setup.py",
+    ];
+
+    let mut top = dir;
+    for ancestor in dir.ancestors().take_while(|ancestor| !is_shared(ancestor)) {
+        if lookup::exists(ancestor.join(".git")) {
+            return ancestor;
+        }
+        if MANIFESTS
+            .iter()
+            .any(|name| lookup::is_file(ancestor.join(name)))
+        {
+            top = ancestor;
+        }
+    }
+    top
 }
 
 /// Like [`load`], for the argument of `-w`, which prefers a workload to a scenario of that name.

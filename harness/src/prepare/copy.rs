@@ -1,7 +1,9 @@
 //! Copies a directory exactly, with its permissions and symbolic links.
 
+use std::collections::BTreeMap;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, symlink};
 use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
 use std::{fs, io};
 
 use results::run_dir::open_regular_file;
@@ -10,6 +12,7 @@ use crate::program::files::classify;
 
 /// Maximum total size of the files that `copy_tree` copies.
 const MAX_COPY_BYTES: u64 = 2 << 30;
+const OLDEST_FILE_AGE: Duration = Duration::from_secs(30 * 24 * 3600);
 
 /// Copies a regular file of at most `max_bytes`, and returns the number of bytes copied. The
 /// setuid, setgid and sticky bits are cleared. Fails if `to` exists.
@@ -28,7 +31,7 @@ fn copy_file(from: &Path, to: &Path, max_bytes: u64) -> io::Result<u64> {
 /// Symbolic links are copied, not followed. New directories keep their permissions, which servers
 /// such as PostgreSQL check, but their owner always has full access.
 pub(crate) fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
-    TreeCopier::new(|_, _| true, |_| false).copy_dir(from, to)
+    TreeCopier::new(&|_, _| Placement::Copy).copy_dir(from, to)
 }
 
 /// Like [`copy_tree`], but omits the repository and the results of a project. Creates a symbolic
@@ -38,25 +41,63 @@ pub(crate) fn copy_project(
     to: &Path,
     is_linked: fn(&Path) -> bool,
 ) -> io::Result<Vec<PathBuf>> {
-    let mut copier = TreeCopier::new(|path, is_dir| classify(path, is_dir).is_copied(), is_linked);
+    let place = |path: &Path, is_dir| {
+        if !classify(path, is_dir).is_copied() {
+            Placement::Omit
+        } else if is_dir && is_linked(path) {
+            Placement::Link
+        } else {
+            Placement::Copy
+        }
+    };
+    let mut copier = TreeCopier::new(&place);
     copier.copy_dir(from, to)?;
     Ok(copier.linked_dirs)
 }
 
+/// Like [`copy_tree`], but `place` decides about each entry. The files get times before the
+/// start of virtual time, in the order of their real ones, on which tools such as Make rely.
+pub(crate) fn copy_with_times(from: &Path, to: &Path, place: Placer<'_>) -> io::Result<()> {
+    let mut copier = TreeCopier::new(place);
+    copier.copy_dir(from, to)?;
+
+    let mut time =
+        SystemTime::UNIX_EPOCH + Duration::from_nanos(vtime::DEFAULT_DATE_NS) - OLDEST_FILE_AGE;
+    for files in copier.files_by_time.values() {
+        time += Duration::from_secs(1);
+        for file in files {
+            fs::File::open(file)?.set_modified(time)?;
+        }
+    }
+    Ok(())
+}
+
+/// The form in which a copy has an entry.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Placement {
+    Copy,
+    /// A symbolic link to the original.
+    Link,
+    Omit,
+}
+
+/// A function that decides about an entry, given whether it is a directory.
+type Placer<'a> = &'a dyn Fn(&Path, bool) -> Placement;
+
 /// The state of a copy in progress.
-struct TreeCopier {
-    /// Returns whether to copy an entry, given whether it is a directory.
-    is_copied: fn(&Path, bool) -> bool,
-    is_linked: fn(&Path) -> bool,
+struct TreeCopier<'a> {
+    place: Placer<'a>,
     linked_dirs: Vec<PathBuf>,
+    /// The new files, by the modification times of their originals.
+    files_by_time: BTreeMap<SystemTime, Vec<PathBuf>>,
     remaining_bytes: u64,
 }
 
-impl TreeCopier {
-    fn new(is_copied: fn(&Path, bool) -> bool, is_linked: fn(&Path) -> bool) -> Self {
+impl<'a> TreeCopier<'a> {
+    fn new(place: Placer<'a>) -> Self {
         Self {
-            is_copied,
-            is_linked,
+            place,
+            files_by_time: BTreeMap::new(),
             linked_dirs: Vec::new(),
             remaining_bytes: MAX_COPY_BYTES,
         }
@@ -76,12 +117,13 @@ impl TreeCopier {
             let entry = entry?;
             let source = entry.path();
             let kind = entry.file_type()?;
-            if !(self.is_copied)(&source, kind.is_dir()) {
+            let placement = (self.place)(&source, kind.is_dir());
+            if placement == Placement::Omit {
                 continue;
             }
 
             let target = to.join(entry.file_name());
-            if kind.is_dir() && (self.is_linked)(&source) {
+            if placement == Placement::Link {
                 symlink(&source, &target)?;
                 self.linked_dirs.push(source);
             } else if kind.is_dir() {
@@ -89,13 +131,18 @@ impl TreeCopier {
             } else if kind.is_symlink() {
                 symlink(fs::read_link(&source)?, &target)?;
             } else if kind.is_file() {
-                if entry.metadata()?.len() > self.remaining_bytes {
+                let metadata = entry.metadata()?;
+                if metadata.len() > self.remaining_bytes {
                     let message =
                         format!("the directory is larger than {} GiB", MAX_COPY_BYTES >> 30);
                     return Err(io::Error::new(io::ErrorKind::InvalidData, message));
                 }
                 let copied_bytes = copy_file(&source, &target, self.remaining_bytes)?;
                 self.remaining_bytes = self.remaining_bytes.saturating_sub(copied_bytes);
+                self.files_by_time
+                    .entry(metadata.modified()?)
+                    .or_default()
+                    .push(target);
             }
         }
         Ok(())

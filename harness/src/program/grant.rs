@@ -16,6 +16,11 @@ pub enum Grant {
     Read(PathBuf),
     /// A directory that the harness provides for writing.
     Write(PathBuf),
+    /// A readable directory of which the program's folder is a copy. In virtual time, a path to it
+    /// that the program finds in a file leads to the copy.
+    Original(PathBuf),
+    /// An exception from the earlier grants.
+    Hidden(PathBuf),
 }
 
 impl Grant {
@@ -36,7 +41,12 @@ impl Grant {
     #[must_use]
     pub fn path(&self) -> &Path {
         match self {
-            Self::Named(path) | Self::Code(path) | Self::Read(path) | Self::Write(path) => path,
+            Self::Named(path)
+            | Self::Code(path)
+            | Self::Read(path)
+            | Self::Write(path)
+            | Self::Original(path)
+            | Self::Hidden(path) => path,
         }
     }
 }

@@ -72,6 +72,9 @@ pub struct Program {
     /// refuse root. It then owns all of root's files. Requires user namespaces.
     #[serde(default)]
     pub is_unprivileged: bool,
+    /// Whether this is a project's own test command, which has its folder to itself.
+    #[serde(default)]
+    pub is_test_command: bool,
     /// The source file, directory or archive that this program was prepared from, with the user's
     /// arguments. `None` if the user named the program itself.
     pub source: Option<Box<Self>>,
@@ -154,6 +157,15 @@ impl Program {
             }
         }
         dirs
+    }
+
+    /// Returns the top of the sources to which the program may write, if there are any.
+    pub(crate) fn writable_sources(&self) -> Option<&Path> {
+        if self.is_test_command {
+            self.folder.as_deref()
+        } else {
+            self.dir.as_deref()
+        }
     }
 
     /// Sets the directory of a scenario's programs.

@@ -61,6 +61,7 @@ pub(super) fn select_clock(
         },
         disks: plan.simulates_disks().then_some(plan.options.file_system),
         watches_events: plan.watches_events(),
+        is_precise: scenario.test_command().is_some(),
         ..Settings::default()
     };
 

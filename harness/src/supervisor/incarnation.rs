@@ -132,7 +132,7 @@ impl Incarnation {
     /// Waits until this incarnation of `node` reaches a limit on its CPU time, files or memory.
     async fn wait_for_limit(&self, shared: &SharedState, node: usize) -> ResourceLimit {
         let home = shared.home_dir(node);
-        let dir = shared.program(node).dir.as_deref();
+        let dir = shared.program(node).writable_sources();
         // Builds and cluster servers also write to their source directory, which is slower to walk.
         let (interval, max_bytes) = match dir {
             Some(_) => (

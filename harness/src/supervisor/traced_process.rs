@@ -52,6 +52,7 @@ pub(crate) fn spawn(
         args,
         env,
         directory: directory.to_owned(),
+        root: program.writable_sources().map(Path::to_owned),
         shm_parent: program.private_dir.clone(),
         stderr: None,
         sandbox,
@@ -76,11 +77,8 @@ pub(crate) fn exceeded_limit(
     max_time: Duration,
 ) -> Option<ResourceLimit> {
     // The directory of a cluster's program also holds its sources and build output.
-    let (dir, max_bytes) = match &factory.program.dir {
-        Some(dir) => (
-            dir.as_path(),
-            BUILD_DISK_FACTOR * disk_limit_bytes(&factory.settings),
-        ),
+    let (dir, max_bytes) = match factory.program.writable_sources() {
+        Some(dir) => (dir, BUILD_DISK_FACTOR * disk_limit_bytes(&factory.settings)),
         None => (node_dir, disk_limit_bytes(&factory.settings)),
     };
     if world.cpu_time(node) >= max_time {

@@ -53,6 +53,8 @@ impl Translation {
 pub struct PathAliases {
     to_real: Vec<Translation>,
     to_visible: Vec<Translation>,
+    /// Real directories whose paths lead to their copies.
+    redirections: Vec<Translation>,
     program_count: usize,
     /// Returns whether the listing of a program's directory omits an entry, given its real path and
     /// whether it is a directory.
@@ -108,6 +110,16 @@ impl PathAliases {
         }
     }
 
+    /// Shows the canonical directory `dir` as the entry `name` of [`NODES_ROOT`].
+    pub fn add_node_dir(&mut self, name: &str, dir: &Path) {
+        self.insert(&Path::new(NODES_ROOT).join(name), dir, true);
+    }
+
+    /// Lets the real path of `original` lead to `copy`. An alias of it still leads to the original.
+    pub fn redirect(&mut self, original: &Path, copy: &Path) {
+        self.redirections.push(Translation::new(original, copy));
+    }
+
     /// Makes `dir` available as [`HOOKS_ROOT`].
     #[cfg(virtual_time)]
     pub(crate) fn add_hooks(&mut self, dir: &Path) {
@@ -124,7 +136,7 @@ impl PathAliases {
     /// Returns the real path for one that a program uses, or `None` if they are the same.
     #[must_use]
     pub fn real_path(&self, path: &[u8]) -> Option<Vec<u8>> {
-        replace_prefix(&self.to_real, path)
+        replace_prefix(&self.to_real, path).or_else(|| replace_prefix(&self.redirections, path))
     }
 
     /// Returns the real path for a relative one that starts with a component of an alias, as when a

@@ -98,7 +98,9 @@ pub struct Command {
     pub env: Vec<CString>,
     /// Working directory.
     pub directory: PathBuf,
-    /// The directory that holds the files of `/dev/shm`, if that is not the working directory.
+    /// The top of the node's own files, if that is not the working directory.
+    pub root: Option<PathBuf>,
+    /// The directory that holds the files of `/dev/shm`, if that is not the node's own.
     pub shm_parent: Option<PathBuf>,
     /// Destination for stderr. If `None`, stderr is reported as [`EventKind::Stderr`].
     pub stderr: Option<File>,

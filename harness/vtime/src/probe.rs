@@ -32,6 +32,7 @@ pub(crate) fn probe_with_program(path: &str) -> Result<HostCapabilities, Error> 
         directory: "/".into(),
         stderr: None,
         sandbox: None,
+        root: None,
         shm_parent: None,
     };
     world.start(0, &command)?;

@@ -10,6 +10,8 @@ use super::Plan;
 
 const MAX_START_DELAY_NS: u64 = 200_000;
 
+const NOMINAL_TEST_LENGTH_S: f64 = 10.0;
+
 impl Plan {
     /// Returns the `n`-th schedule after this one.
     #[must_use]
@@ -66,6 +68,9 @@ impl Plan {
             || options.max_latency_max.is_some();
         if has_limits {
             0
+        } else if self.layout.node_count == 0 {
+            // The time limit of a test command is only a timeout.
+            (options.time_limit.min(NOMINAL_TEST_LENGTH_S) * 1e9) as u64 / 4
         } else {
             (options.time_limit * 1e9) as u64 / 4
         }

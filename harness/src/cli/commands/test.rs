@@ -91,13 +91,18 @@ pub(crate) fn run(
     args.program
         .validate(args.program.bin.is_some() || is_command)?;
     let program = args.program.to_program();
+    let mut dir = args.dir.clone();
     let scenario = match &args.scenario {
         Some(name) => scenario::load(&FileLoader::default(), base, name, settings)?,
-        None if is_command => scenario::for_command(&args.program.args)?,
+        None if is_command => {
+            let (scenario, top) = scenario::for_command(&args.program.args, dir.as_deref())?;
+            dir = Some(top);
+            scenario
+        }
         None => scenario::load_workload(base, name, settings)?,
     };
 
-    let program = scenario::select_programs(&scenario, base, program, args.dir.clone(), settings)?;
+    let program = scenario::select_programs(&scenario, base, program, dir, settings)?;
     if is_default && !is_command {
         output.info(&format!(
             "Note: testing the default workload, {name}. Use -w to choose another."

@@ -93,9 +93,12 @@ pub(super) async fn build(
     } else {
         fs::create_dir_all(&logs_dir)?;
         fs::create_dir_all(&dir)?;
-        if let Some(source) = source
-            && let Err(error) = copy_project(source, &dir, |_| false)
-        {
+        let copy_result = match (&programs.checkout, source) {
+            (Some(checkout), _) => checkout.copy_to(&dir),
+            (None, Some(source)) => copy_project(source, &dir, |_| false).map(drop),
+            (None, None) => Ok(()),
+        };
+        if let Err(error) = copy_result {
             // An unreadable project gets a new entry each time.
             let _ = remove_tree(&entry.dir);
             return Err(error);
@@ -162,15 +165,12 @@ async fn run_steps(
         };
         let dependencies = match step.kind {
             StepKind::GoBuild => Dependencies::Go(dir.clone()),
+            StepKind::Tests(tool) => tool.dependencies(&dir),
             StepKind::Build | StepKind::Prepare => Dependencies::Declared,
         };
         let command = BuildCommand {
             settings: programs.settings,
-            program: Program {
-                dir: Some(dir),
-                folder: Some(root.clone()),
-                ..step.program.clone()
-            },
+            program: step_program(programs, step, &root, dir),
             name: &step.log_name(programs.layout),
             logs_dir: &logs_dir,
             cpu_limit,
@@ -202,6 +202,28 @@ async fn run_steps(
     Ok(())
 }
 
+/// Returns the program of a step that works in `dir`, within the copy at `root`.
+fn step_program(programs: &Programs<'_>, step: &Step, root: &Path, dir: PathBuf) -> Program {
+    let mut program = Program {
+        dir: Some(dir),
+        folder: Some(root.to_owned()),
+        ..step.program.clone()
+    };
+    if let Some(checkout) = &programs.checkout
+        && matches!(step.kind, StepKind::Tests(_))
+    {
+        checkout.expose_to(&mut program);
+        program.env.push(top_variable(root));
+    }
+    program
+}
+
+/// Returns the variable by which scripts find the top of the copy.
+fn top_variable(root: &Path) -> (String, String) {
+    let real_root = root.canonicalize().unwrap_or_else(|_| root.to_owned());
+    ("TOP".to_owned(), real_root.display().to_string())
+}
+
 /// Returns the command that prepares a submission for `go_build`, as the recipe of Go does.
 fn go_setup<'a>(go_build: &BuildCommand<'a>, detects_races: bool) -> BuildCommand<'a> {
     let mut script = GO_MODULE_SCRIPT.to_owned();
@@ -210,12 +232,11 @@ fn go_setup<'a>(go_build: &BuildCommand<'a>, detects_races: bool) -> BuildComman
         script += EXEMPTIONS_SCRIPT;
     }
     let root = go_build.program.folder.clone().unwrap_or_default();
-    let real_root = root.canonicalize().unwrap_or_else(|_| root.clone());
     let program = Program {
         dir: go_build.program.dir.clone(),
         folder: Some(root.clone()),
+        env: vec![top_variable(&root)],
         grants: vec![Grant::Write(root)],
-        env: vec![("TOP".to_owned(), real_root.display().to_string())],
         ..shell_program(&script, Vec::new())
     };
     BuildCommand {

@@ -55,6 +55,11 @@ pub(super) fn cache_key(
 
     let mut texts = Vec::new();
     for step in steps {
+        // The scripts of the recorder name no inputs.
+        if let StepKind::Tests(_) = step.kind {
+            texts.push(step.text.clone());
+            continue;
+        }
         texts.extend(program_argv(&step.program));
         texts.extend(step.program.env.iter().map(|(_, value)| value.clone()));
     }
@@ -67,9 +72,8 @@ pub(super) fn cache_key(
             .chain(files.values())
             .any(|text| text.contains(&*path));
         if root == Root::Project || is_named {
-            fingerprint.add_value(
-                project_hash.get_or_init(|| hash_project(project, root, programs.settings)),
-            );
+            fingerprint
+                .add_value(project_hash.get_or_init(|| hash_project(project, root, programs)));
             fingerprint.exclude(project);
         }
         fingerprint.add_value(&builds_offline(project, programs.settings));
@@ -91,8 +95,11 @@ pub(super) fn cache_key(
     fingerprint.finish()
 }
 
-fn hash_project(project: &Path, root: Root, settings: &Settings) -> String {
-    let mut fingerprint = Fingerprint::local(settings);
+fn hash_project(project: &Path, root: Root, programs: &Programs<'_>) -> String {
+    let mut fingerprint = Fingerprint::local(programs.settings);
+    if let Some(checkout) = &programs.checkout {
+        checkout.exclude_omitted(&mut fingerprint);
+    }
     match root {
         Root::Project => fingerprint.add_tree(project, Selection::Readable),
         Root::Own(_) => fingerprint.add_project(project),

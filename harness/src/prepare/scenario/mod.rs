@@ -8,12 +8,16 @@
 //! - `programs`: turns the commands of the scenario into programs.
 //! - `bytecode`: compiles Python files in advance.
 //! - `go`: builds the program of `go run` in advance.
+//! - `checkout`, `downloads`: the files that a project's own test command sees.
+//! - `test_build`: builds the tests of Go and Cargo in advance.
 //! - `packages`: finds installed programs.
 //! - `shipped`: the read-only files that the scenario brings for its own processes.
 //! - `staging`: copies the project, and writes the scenario's input files.
 
 mod build;
 mod bytecode;
+mod checkout;
+mod downloads;
 mod go;
 mod inputs;
 mod packages;
@@ -21,6 +25,7 @@ mod programs;
 mod shipped;
 mod staging;
 mod steps;
+mod test_build;
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -151,6 +156,9 @@ impl<'a> Preparation<'a> {
         let given = program.to_absolute(&std::env::current_dir()?, settings);
         let mut programs = Programs::new(scenario, layout, given, settings);
         programs.detects_races = detects_races;
+        programs
+            .scan_checkout()
+            .map_err(|source| programs.copy_error(source))?;
         let mut roots: BTreeMap<_, _> = layout
             .hosts()
             .map(|host| (Root::of_host(layout, host), None))
@@ -302,22 +310,24 @@ impl<'a> Preparation<'a> {
             let shipped = self.programs.ship_files(index, &shipped_dir)?;
             let root_dir = &installation.host_dirs[process.host];
 
-            let mut readable_dirs = linked_dirs.to_vec();
+            let mut grants = Vec::from_iter(linked_dirs.iter().cloned().map(Grant::Read));
             // Build output may refer to the directory in which it was built.
             if let Some(tree) = &self.roots[&Root::of_host(layout, process.host)]
                 && process.dir.is_some()
                 && !self.programs.is_replaced(index)
             {
-                readable_dirs.insert(0, tree.output.dir.clone());
+                let to_grant = match self.programs.checkout {
+                    Some(_) => Grant::Original,
+                    None => Grant::Read,
+                };
+                grants.insert(0, to_grant(tree.output.dir.clone()));
             }
 
             let to_program = |version| {
                 let mut program =
                     self.programs
                         .for_process(index, version, root_dir, machine, shipped.as_ref());
-                program
-                    .grants
-                    .extend(readable_dirs.iter().cloned().map(Grant::Read));
+                program.grants.extend_from_slice(&grants);
                 // Code from the project must not replace the modules of a shipped checker.
                 if shipped.is_none() {
                     self.bytecode.apply_to(&mut program);

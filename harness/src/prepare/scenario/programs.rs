@@ -10,9 +10,12 @@ use sandbox::lookup;
 use workloads::Scenario;
 use workloads::scenario::{FILES_VARIABLE, Layout, Process, Role, Variables};
 
+use super::checkout::Checkout;
 use super::packages::{find_command, search_dirs};
 use super::shipped::ShippedFiles;
+use super::test_build::{self, TestTool};
 use super::{InstallError, Machine, Root, go};
+use crate::program::sandbox_policy::{COMMAND_DIRS, command_dir};
 use crate::program::{Grant, Program, Settings};
 
 /// One of the two commands of a process.
@@ -31,6 +34,8 @@ pub(super) struct Programs<'a> {
     given: Program,
     /// Whether `go build` gets `-race`.
     pub(super) detects_races: bool,
+    /// The project, if the scenario is its own test command.
+    pub(super) checkout: Option<Checkout>,
 }
 
 impl<'a> Programs<'a> {
@@ -46,7 +51,24 @@ impl<'a> Programs<'a> {
             layout,
             given,
             detects_races: false,
+            checkout: None,
         }
+    }
+
+    /// Sets `checkout`.
+    pub(super) fn scan_checkout(&mut self) -> io::Result<()> {
+        if let Some(process) = self.scenario.test_command()
+            && let Some(project) = self.project()
+        {
+            let files = Vec::from_iter(self.files(Root::Project).into_keys());
+            self.checkout = Some(Checkout::scan(
+                project,
+                &process.command,
+                &files,
+                self.settings,
+            )?);
+        }
+        Ok(())
     }
 
     /// Returns the project directory. A built-in scenario for an installed server has none.
@@ -238,6 +260,18 @@ impl<'a> Programs<'a> {
             program
                 .env
                 .push(("GORACE".to_owned(), "halt_on_error=1".to_owned()));
+        }
+
+        if let Some(checkout) = &self.checkout
+            && let Some(table) = self.table(process)
+        {
+            let tool = TestTool::of_command(&table.command);
+            program = test_build::run_program(program, tool, table.test.as_deref(), root);
+            checkout.expose_to(&mut program);
+            for (variable, name) in COMMAND_DIRS {
+                let dir = command_dir(root, name).display().to_string();
+                program.env.insert(0, (variable.to_owned(), dir));
+            }
         }
 
         let ports = machine.ports(layout, process);

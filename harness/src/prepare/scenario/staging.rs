@@ -76,7 +76,11 @@ pub(super) fn stage(
         None => programs.source_of(root),
     };
     fs::create_dir_all(to)?;
-    let mut linked_dirs = copy_root(from, to)?;
+    let mut linked_dirs = Vec::new();
+    match &programs.checkout {
+        Some(checkout) => checkout.stage(built.and(from), to)?,
+        None => linked_dirs = copy_root(from, to)?,
+    }
 
     let handle = UntrustedDir::open(to)?;
     let mut files = programs.files(root);

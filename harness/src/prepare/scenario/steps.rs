@@ -8,6 +8,7 @@ use workloads::random::Seed;
 use workloads::scenario::Layout;
 
 use super::programs::Programs;
+use super::test_build::TestTool;
 use super::{Root, go};
 use crate::prepare::build::is_go_variable;
 use crate::program::Program;
@@ -31,6 +32,8 @@ pub(super) enum StepKind {
     Build,
     /// `go build`, which reads only sources. It may be the first half of `go run`.
     GoBuild,
+    /// The first half of `go test` or `cargo test`.
+    Tests(TestTool),
     /// A `[[prepare]]` table.
     Prepare,
 }
@@ -40,7 +43,7 @@ impl Step {
     pub(super) fn log_name(&self, layout: &Layout) -> String {
         let id = &layout.ids[self.process];
         match self.kind {
-            StepKind::Build | StepKind::GoBuild => format!("{id}.build"),
+            StepKind::Build | StepKind::GoBuild | StepKind::Tests(_) => format!("{id}.build"),
             StepKind::Prepare => format!("{id}.prepare"),
         }
     }
@@ -123,6 +126,20 @@ fn build_steps(programs: &Programs<'_>, process: usize) -> Vec<Step> {
             seed: None,
             text: given_command.join(" "),
             program,
+        });
+    }
+
+    if programs.checkout.is_some()
+        && let Some(tool) = TestTool::of_command(&table.command)
+    {
+        let mut command = programs.expand(process, &table.command, &table.env, None);
+        command.dir = dir.map(Path::to_owned);
+        steps.push(Step {
+            process,
+            kind: StepKind::Tests(tool),
+            seed: None,
+            text: table.command.join(" "),
+            program: tool.build_program(command),
         });
     }
     steps

@@ -67,7 +67,7 @@ impl FileClass {
     }
 
     /// Returns whether the sandbox hides such files next to a program.
-    fn is_private(self) -> bool {
+    pub(crate) fn is_private(self) -> bool {
         matches!(self, Self::Secret | Self::Repository | Self::Result)
     }
 }

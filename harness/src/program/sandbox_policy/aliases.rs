@@ -4,12 +4,16 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use sandbox::lookup;
-use vtime::PathAliases;
+use vtime::{HIDDEN_PREFIX, PathAliases};
 
 use super::env_vars::runtime_dirs;
 use super::files::{installation_root, is_shared, real_path, submission_root};
 use crate::program::files::classify;
 use crate::program::{Grant, Program, Settings};
+
+/// The further directories of a test command, each as its variable and its name. They are stored in
+/// the copy of the project, so that a temporary file can be renamed into the project.
+pub(crate) const COMMAND_DIRS: [(&str, &str); 2] = [("HOME", "home"), ("TMPDIR", "tmp")];
 
 /// Returns the names for the directory that contains the nodes' own, and for the directories of
 /// `programs`, whose paths are absolute.
@@ -19,7 +23,8 @@ pub(crate) fn path_aliases<'a>(
     settings: &Settings,
 ) -> PathAliases {
     let cwd = original_cwd(settings).filter(|dir| !is_shared(dir));
-    let mut paths: Vec<_> = programs.flat_map(named_paths).collect();
+    let programs = Vec::from_iter(programs);
+    let mut paths: Vec<_> = programs.iter().copied().flat_map(named_paths).collect();
     if let Some(cwd) = &cwd {
         // `python3 -m` finds its program through a variable.
         paths.extend(runtime_dirs(settings).filter(|dir| dir.starts_with(cwd)));
@@ -36,7 +41,31 @@ pub(crate) fn path_aliases<'a>(
             add_alias(&mut aliases, path, cwd.as_deref());
         }
     }
+    for program in programs {
+        if program.is_test_command
+            && let Some(copy) = &program.folder
+        {
+            add_project_copy(&mut aliases, copy, &program.grants);
+        }
+    }
     aliases
+}
+
+/// Returns the real path of one of [`COMMAND_DIRS`].
+pub(crate) fn command_dir(copy: &Path, name: &str) -> PathBuf {
+    copy.join(format!("{HIDDEN_PREFIX}{name}"))
+}
+
+/// Lets the copy of a project stand in for its originals, and moves [`COMMAND_DIRS`] out of it.
+fn add_project_copy(aliases: &mut PathAliases, copy: &Path, grants: &[Grant]) {
+    for (_, name) in COMMAND_DIRS {
+        aliases.add_node_dir(name, &command_dir(copy, name));
+    }
+    for grant in grants {
+        if let Grant::Original(dir) = grant {
+            aliases.redirect(&real_path(dir), copy);
+        }
+    }
 }
 
 /// Returns the current directory, or its counterpart in the run that this process replays.
@@ -81,7 +110,7 @@ fn add_alias(aliases: &mut PathAliases, path: &Path, cwd: Option<&Path>) {
 fn named_paths(program: &Program) -> Vec<PathBuf> {
     let mut paths = Vec::new();
     for grant in &program.grants {
-        if let Grant::Read(dir) = grant {
+        if let Grant::Read(dir) | Grant::Original(dir) = grant {
             paths.push(dir.clone());
         }
     }

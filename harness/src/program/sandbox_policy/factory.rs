@@ -40,7 +40,8 @@ impl SandboxFactory {
             program: program.clone(),
             is_traced: false,
             hubs: Vec::new(),
-            has_shadow_memory: has_shadow_memory(&program.bin),
+            // A test command may start any executable.
+            has_shadow_memory: program.is_test_command || has_shadow_memory(&program.bin),
         }
     }
 
@@ -102,6 +103,11 @@ impl SandboxFactory {
             .is_none_or(|view| matches!(view.access(path), Access::Read | Access::Write))
     }
 
+    /// Returns the view of the files, without the program's own directories.
+    pub(crate) fn view(&self) -> Option<&View> {
+        self.view.as_ref()
+    }
+
     /// Creates the sandbox of the node that owns `node_dir`. Returns `None` if the sandbox is
     /// disabled and the program is not unprivileged.
     ///
@@ -132,6 +138,7 @@ impl SandboxFactory {
         }
 
         view.set_access(Access::Write, [node_dir, &directory]);
+        view.set_access(Access::Write, self.program.writable_sources());
         if let Some(private_dir) = &self.program.private_dir {
             view.set_access(Access::Write, [private_dir]);
             for dir in self.program.provided_dirs() {
@@ -166,7 +173,7 @@ impl SandboxFactory {
         };
         let program = &self.program;
         let mut writable = vec![node_dir];
-        writable.extend(program.dir.as_deref());
+        writable.extend(program.writable_sources());
         writable.extend(program.private_dir.as_deref());
         writable.extend(self.hubs.iter().map(PathBuf::as_path));
         let mut readable = Vec::from_iter(program.folder.as_deref());
@@ -176,6 +183,7 @@ impl SandboxFactory {
         for grant in &program.grants {
             match grant {
                 Grant::Write(dir) => writable.push(dir),
+                Grant::Hidden(_) => {}
                 other => readable.push(other.path()),
             }
         }

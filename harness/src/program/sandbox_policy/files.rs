@@ -133,12 +133,12 @@ pub(super) fn add_program(view: &mut View, program: &Program, settings: &Setting
 
     for grant in &grants {
         match grant {
-            Grant::Read(dir) => {
+            Grant::Read(dir) | Grant::Original(dir) => {
                 view.set_access(Access::Read, [dir]);
                 add_node_packages(view, dir);
             }
             Grant::Write(dir) => view.set_access(Access::Write, [dir]),
-            Grant::Named(_) | Grant::Code(_) => {}
+            Grant::Named(_) | Grant::Code(_) | Grant::Hidden(_) => {}
         }
     }
 
@@ -158,6 +158,12 @@ pub(super) fn add_program(view: &mut View, program: &Program, settings: &Setting
             add_interpreter(view, path);
         } else {
             add_named_path(view, path, settings);
+        }
+    }
+
+    for grant in &grants {
+        if let Grant::Hidden(path) = grant {
+            view.set_access(Access::Hidden, [path]);
         }
     }
 }

@@ -26,7 +26,7 @@ use workloads::event::SandboxRestriction;
 
 use crate::os;
 use crate::program::Settings;
-pub(crate) use aliases::{is_installed, is_system_path, path_aliases};
+pub(crate) use aliases::{COMMAND_DIRS, command_dir, is_installed, is_system_path, path_aliases};
 pub(crate) use disk::{BUILD_DISK_FACTOR, discard_large_dir, exceeded_disk_limit};
 pub(crate) use env_vars::{
     current_environment, input_variables, passthrough_names, program_environment,
@@ -119,6 +119,15 @@ pub(crate) fn extra_input_paths(settings: &Settings) -> Vec<PathBuf> {
     let mut paths = env_vars::module_dirs(settings);
     paths.extend_from_slice(&settings.flags.sandbox_read);
     paths
+}
+
+/// Returns whether `--sandbox-read` names a canonical path.
+pub(crate) fn is_granted_by_flag(path: &Path, settings: &Settings) -> bool {
+    settings
+        .flags
+        .sandbox_read
+        .iter()
+        .any(|granted| files::real_path(granted) == path)
 }
 
 /// Returns whether the project at `source` is built without a network. That applies to `grade`, and

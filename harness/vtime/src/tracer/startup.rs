@@ -60,8 +60,8 @@ impl World {
             sandbox.is_some_and(|sandbox| !sandbox.allows_unix_sockets());
         node_state.tmp_entries = sandbox.and_then(Sandbox::tmp_entries).map(Vec::from);
         node_state.shm_parent.clone_from(&command.shm_parent);
-        let canonical = command.directory.canonicalize();
-        node_state.directory = canonical.unwrap_or_else(|_| command.directory.clone());
+        let root = command.root.as_ref().unwrap_or(&command.directory);
+        node_state.directory = root.canonicalize().unwrap_or_else(|_| root.clone());
 
         if let Err(error) = tmp::carry_over(node_state, tracee.tid) {
             let refusal = format!("could not keep all of its files in /tmp: {}", error.kind());

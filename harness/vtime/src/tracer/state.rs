@@ -404,7 +404,7 @@ pub(crate) struct Node {
     pub(crate) clock: NodeClock,
     /// The latest deadline that a wait or a timer has given as a reading of the wall clock.
     pub(crate) wall_deadline_ns: TimeNs,
-    /// Initial working directory of the main process, with symlinks resolved.
+    /// The top of the node's own files, with symlinks resolved.
     pub(crate) directory: PathBuf,
     /// CPU time spent without system calls and not yet reported, in ticks of 10 ms.
     pub(crate) compute_ticks: u64,

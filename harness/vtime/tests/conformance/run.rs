@@ -91,6 +91,7 @@ pub(crate) fn command(path: &str, args: &[&str]) -> Command {
         directory: "/".into(),
         stderr: None,
         sandbox: None,
+        root: None,
         shm_parent: None,
     }
 }

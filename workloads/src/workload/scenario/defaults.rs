@@ -9,6 +9,9 @@ use crate::syntax::toml_file::TomlFile;
 
 /// The time limit of a scenario without a workload, for `nemesis` and `every_s`, in seconds.
 const DEFAULT_TIME_LIMIT_S: f64 = 10.0;
+/// The time limits of a project's test command, and of a single one of its tests.
+const COMMAND_TIME_LIMIT_S: f64 = 3600.0;
+const TEST_TIME_LIMIT_S: f64 = 180.0;
 
 impl Scenario {
     /// Fills in the nodes, the ports and the options. `given` and `nodes` come from `[options]`.
@@ -129,7 +132,11 @@ impl Scenario {
             None => RunOptions {
                 node_count: 1,
                 rate: 0.0,
-                time_limit: DEFAULT_TIME_LIMIT_S,
+                time_limit: match self.test_command() {
+                    Some(process) if process.test.is_some() => TEST_TIME_LIMIT_S,
+                    Some(_) => COMMAND_TIME_LIMIT_S,
+                    None => DEFAULT_TIME_LIMIT_S,
+                },
                 ..self.workload.options.clone()
             },
             Some(Transport::Adapter) => self.default_server_options(node_count),

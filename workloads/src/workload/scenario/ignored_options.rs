@@ -143,6 +143,9 @@ impl Scenario {
         let has_latency =
             has_links || matches!(self.transport, Some(Transport::Stdio | Transport::Adapter));
         let is_timed = self.transport.is_some()
+            || self
+                .test_command()
+                .is_some_and(|process| process.timeout_s.is_none())
             || options.has_faults()
             || self.faults.iter().any(|fault| fault.every_s.is_some());
 

@@ -7,6 +7,7 @@
 //! - `tables`, `requests`, `faults`, `checks`: the tables of the file.
 //! - `placement`, `clients`, `start_order`: turn the processes and clients into a [`Layout`].
 //! - `ignored_options`: the run options that have no effect on a scenario.
+//! - `command`: the scenario of a project's own test command.
 //! - `shipped`: the read-only files that a scenario brings for its own processes.
 //! - `project_paths`: the files that it expects in the project.
 //! - `template`, `environment`: the variables of commands, files and processes.
@@ -14,6 +15,7 @@
 mod built_in;
 mod checks;
 mod clients;
+mod command;
 mod defaults;
 mod environment;
 mod expected;
@@ -49,6 +51,7 @@ use crate::syntax::toml_file::strict_schema;
 pub use built_in::{BUILT_IN, BuiltInScenario, built_in};
 pub(crate) use checks::RawCheck;
 pub use checks::{Check, CheckTarget};
+pub use command::COMMAND_NAME;
 pub use expected::ExpectedText;
 pub use fault_kinds::{FaultEnd, FaultRequest, FaultStart, ResponseCount, ScheduledFault};
 pub(crate) use faults::RawFault;

@@ -325,7 +325,11 @@ fn parse_explanations(
 /// Reports the mistakes within single tables. Shortens a file that is too large.
 fn validate_tables(file: &mut TomlFile<'_>, scenario: &mut Scenario) {
     for (index, process) in scenario.processes.iter().enumerate() {
-        validate_process(&mut file.cursor(&format!("process.{index}")), process);
+        let cursor = &mut file.cursor(&format!("process.{index}"));
+        validate_process(cursor, process);
+        if scenario.test_command().is_none() {
+            cursor.reject_keys(&["test"], "a process other than a single test with a `dir`");
+        }
     }
     for (index, step) in scenario.prepare.iter().enumerate() {
         validate_command(

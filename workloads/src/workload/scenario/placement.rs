@@ -15,6 +15,8 @@ const FIRST_PORT: u16 = 7000;
 /// The names of a `get` check's client, and of the directory with the copy of the project.
 const RESERVED_NAMES: [&str; 2] = [PROBE_NAME, "programs"];
 
+const DEFAULT_TASK_TIMEOUT_S: f64 = 30.0;
+
 impl Scenario {
     /// Returns the processes and clients of a run with these options. Takes time proportional to
     /// the number of nodes times the number of tables, plus the number of clients.
@@ -170,8 +172,10 @@ impl Scenario {
 
         let timeout_ms = if process.is_background {
             options.init_timeout
+        } else if self.test_command().is_some() {
+            to_ms(process.timeout_s.unwrap_or(options.time_limit))
         } else {
-            to_ms(process.timeout_s)
+            to_ms(process.timeout_s.unwrap_or(DEFAULT_TASK_TIMEOUT_S))
         };
         let on_exit = if process.is_background {
             process.on_exit

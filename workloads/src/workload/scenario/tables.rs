@@ -100,16 +100,20 @@ pub struct Process {
     pub is_background: bool,
     /// Makes the process a task that runs in this phase, and must exit with code 0.
     pub(super) phase: Option<TaskPhase>,
+    /// The name of the one test that the command must run and pass. The process must have a `dir`,
+    /// and be the only one.
+    #[schemars(length(min = 1))]
+    pub test: Option<String>,
     /// The number of copies that run at once, if `phase` is "test". Each has a host of its own.
     #[schemars(range(min = 1, max = MAX_COPIES))]
     pub(super) copies: Option<usize>,
     /// The policy for an unexpected exit of a background process.
     #[serde(default)]
     pub(super) on_exit: ExitPolicy,
-    /// The time in which a foreground process must exit, in seconds.
-    #[serde(default = "number::<30, f64>")]
+    /// The time in which a foreground process must exit, in seconds. Defaults to 30, or to
+    /// `time_limit` for a test that has a `dir` and is the only process.
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
-    pub(super) timeout_s: f64,
+    pub(super) timeout_s: Option<f64>,
     /// Whether a foreground process may be stopped after `timeout_s` without failing the run.
     #[serde(default)]
     pub(super) may_time_out: bool,

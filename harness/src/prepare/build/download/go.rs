@@ -122,8 +122,12 @@ impl PendingBuild<'_> {
 
     /// Downloads and compiles the imports of `module`, unless that has happened recently.
     async fn fill_caches(&mut self, caches: &GoCaches, module: &GoModule) -> io::Result<()> {
-        let flags = compilation_flags(&self.program.all_args());
+        let args = self.program.all_args();
+        let flags = compilation_flags(&args);
         let mut env = self.go_vars.clone();
+        if args.first().is_some_and(|subcommand| subcommand == "test") {
+            env.push(("FOR_TESTS".to_owned(), "1".to_owned()));
+        }
         // A marker stands for all inputs of a download, so no project can set another's.
         let inputs = (
             caches.generation(self.settings),
@@ -183,11 +187,11 @@ fn is_fresh(marker: &Path) -> bool {
     modified.is_ok_and(|time| time.elapsed().is_ok_and(|age| age < MARKER_LIFETIME))
 }
 
-/// Returns those arguments of a `go build` command that also apply to its dependencies.
+/// Returns those arguments of `go build` or `go test` that also apply to its dependencies.
 fn compilation_flags(args: &[String]) -> Vec<String> {
     let mut flags = Vec::new();
     // Any other command is a script, which the project may have written.
-    if args.first().map(String::as_str) != Some("build") {
+    if !matches!(args.first().map(String::as_str), Some("build" | "test")) {
         return flags;
     }
 

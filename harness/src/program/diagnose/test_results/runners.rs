@@ -39,6 +39,8 @@ pub(super) const RUNNERS: &[Runner] = &[
         summaries: &[
             r"--- (?:PASS|SKIP): [^ \n]+ \([0-9.]+s\)",
             r"testing: warning: no tests to run",
+            // See `test_build`.
+            r"no test executable was built",
         ],
         passed_tests: &[r"--- PASS: [^ \n]+ \([0-9.]+s\)"],
         formats: &[Format {
@@ -54,7 +56,7 @@ pub(super) const RUNNERS: &[Runner] = &[
     // The packages of go test. Without `-v`, nothing shows that their tests were skipped.
     Runner {
         summaries: &[r"(?:ok|\?) +\t[^ \t\n]+\t.+"],
-        passed_tests: &[r"ok +\t[^\[\n]+"],
+        passed_tests: &[r"ok +\t[^\t\n]+\t[0-9.]+s[^\[\n]*"],
         superseded_by: &[r"--- SKIP: [^ \n]+ \([0-9.]+s\)"],
         ..NONE
     },

@@ -96,6 +96,10 @@ mod tests {
                 "test result: ok. 0 passed; 0 failed",
                 "test result: ok. 10 passed; 0 failed",
             ),
+            (
+                "ok  \tapp/db\t(cached)",
+                "ok  \tapp\t0.1s\tcoverage: 5.0% of statements",
+            ),
             ("Ran 0 tests in 0.000s", "Ran 1 test in 0.000s"),
             ("# pass 0\nok 1 - suite\nok 2 a # SKIP", "# pass 1"),
             ("ok | 0 passed | 0 failed", "ok | 1 passed | 0 failed"),

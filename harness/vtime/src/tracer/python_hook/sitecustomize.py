@@ -6,7 +6,7 @@
 import os, sys
 
 HOOK_FD, STOP_SIGNAL = 0x70646200, 57
-FREEZE, START, IS_STOP_DUE, IS_DEBUGGED, HAS_DEBUGGER = 1, 100, 103, 104, 105
+FREEZE, START, IS_STOP_DUE, IS_DEBUGGED, HAS_DEBUGGER, TRANSLATE = 1, 100, 103, 104, 105, 107
 DIRECTORY = os.path.dirname(__file__)
 
 parts = {}
@@ -26,6 +26,10 @@ def load(name):
             exec(compile(file.read(), path, "exec"), part)
         parts[name] = part
     return parts[name]
+
+
+def translate(path):
+    return request(TRANSLATE, path.ljust(1024)) or path
 
 
 def debug(function, *arguments):
@@ -92,6 +96,13 @@ if sys.version_info >= (3, 8) and hasattr(os, "preadv"):
         _signal.signal(STOP_SIGNAL, on_signal)
     except ValueError:
         pass  # This is a subinterpreter.
+
+    # An editable install has the real path of its project.
+    sys.path[:] = map(translate, sys.path)
+    for name in list(sys.modules):
+        if name.startswith("__editable__"):
+            mapping = getattr(sys.modules[name], "MAPPING", {})
+            mapping.update(zip(mapping, map(translate, mapping.values())))
 
     if "SPLITBRAIN_BYTECODE" in os.environ:
         load("bytecode")

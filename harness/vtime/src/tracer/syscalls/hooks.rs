@@ -26,6 +26,7 @@ const IS_STOP_DUE: u64 = 103;
 const IS_DEBUGGED: u64 = 104;
 const HAS_DEBUGGER: u64 = 105;
 const TEST: u64 = 106;
+const TRANSLATE: u64 = 107;
 
 /// Handles a request, or returns `None` for any other system call.
 pub(super) fn intercept(world: &mut World, call: &Syscall) -> Option<SyscallAction> {
@@ -65,6 +66,11 @@ pub(super) fn intercept(world: &mut World, call: &Syscall) -> Option<SyscallActi
         TEST => {
             world.on_test_record(call.thread, &text);
             String::new()
+        }
+        TRANSLATE => {
+            let real = world.aliases().real_path(text.trim_end().as_bytes());
+            let visible = real.and_then(|real| world.aliases().visible_path(&real));
+            String::from_utf8(visible.unwrap_or_default()).unwrap_or_default()
         }
         _ => serve_pdb(world, call, offset, &buffer)?,
     };

@@ -15,6 +15,14 @@ go list -mod=mod -e -deps "$@" -f '
 
 # A C compiler must not process a stranger's code while it can write to the shared caches.
 grep -q '^native ' packages && kinds=standard || kinds='standard|module'
-go build -mod=mod -buildvcs=false "$@" errors $(sed -nE "s/^($kinds) ([A-Za-z0-9][^ ]*)\$/\\2/p" packages)
+imports="errors $(sed -nE "s/^($kinds) ([A-Za-z0-9][^ ]*)\$/\\2/p" packages)"
+go build -mod=mod -buildvcs=false "$@" $imports
+
+# A test also needs the packages of its runner, and the results of vet for all that it imports.
+if test -n "$FOR_TESTS"; then
+    mkdir tests
+    { echo 'package tests' && printf 'import _ "%s"\n' $imports | grep -Fxf main.go; } >tests/imports_test.go
+    go test -mod=mod -exec true "$@" ./tests >/dev/null
+fi
 
 ! grep '^missing ' packages >&2 && touch complete

@@ -1,0 +1,194 @@
+//! Shows a project to its own test command as the user's shell would.
+//!
+//! The command works in a copy. Installed packages are only linked, because they are large. Secrets
+//! are left out, and so are the caches of compilers, whose state must not change a run.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::{Path, PathBuf};
+
+use results::untrusted::UntrustedDir;
+use sandbox::lookup;
+use vtime::HIDDEN_PREFIX;
+use walkdir::WalkDir;
+
+use super::downloads::PackageManager;
+use super::test_build::TESTS_DIR;
+use crate::prepare::copy::{Placement, copy_with_times};
+use crate::program::files::{classify, classify_walked};
+use crate::program::fingerprint::Fingerprint;
+use crate::program::sandbox_policy::{COMMAND_DIRS, command_dir, is_granted_by_flag, is_shared};
+use crate::program::{Grant, Program, Settings};
+
+/// The project of a test command. All paths are canonical.
+#[derive(Default)]
+pub(super) struct Checkout {
+    top: PathBuf,
+    /// The entries that are not simply copied.
+    placements: BTreeMap<PathBuf, Placement>,
+    /// The secrets, repositories and results.
+    private_paths: Vec<PathBuf>,
+    package_managers: BTreeSet<PackageManager>,
+}
+
+impl Checkout {
+    /// Walks the project of `command`. The scenario adds `given_files` to it, by relative path.
+    pub(super) fn scan(
+        project: &Path,
+        command: &[String],
+        given_files: &[String],
+        settings: &Settings,
+    ) -> io::Result<Self> {
+        let top = project.canonicalize()?;
+        let mut checkout = Self {
+            top: top.clone(),
+            ..Self::default()
+        };
+
+        let mut walk = WalkDir::new(&top).min_depth(1).into_iter();
+        while let Some(entry) = walk.next() {
+            // The copy reports what cannot be read.
+            let Ok(entry) = entry else { continue };
+            let path = entry.path();
+            let is_dir = entry.file_type().is_dir();
+            let relative = path
+                .strip_prefix(&top)
+                .expect("the walk stays below its top");
+
+            let placement = if classify_walked(&entry).is_private() {
+                checkout.place_private(path, settings)
+            } else if is_reserved(relative) || is_replaced_test(relative, given_files) {
+                Placement::Omit
+            } else if is_dir && !settings.trust.is_graded() {
+                place_directory(path, command)
+            } else {
+                Placement::Copy
+            };
+
+            if placement != Placement::Copy {
+                checkout.placements.insert(path.to_owned(), placement);
+                if is_dir {
+                    walk.skip_current_dir();
+                }
+            } else if !settings.trust.is_graded() {
+                checkout
+                    .package_managers
+                    .extend(PackageManager::of_manifest(entry.file_name()));
+            }
+        }
+        Ok(checkout)
+    }
+
+    fn place_private(&mut self, path: &Path, settings: &Settings) -> Placement {
+        if is_granted_by_flag(path, settings) {
+            return Placement::Link;
+        }
+        // A link would hide its target, which the project chooses.
+        if !lookup::is_symlink(path) {
+            self.private_paths.push(path.to_owned());
+        }
+        Placement::Omit
+    }
+
+    /// Keeps what a copy lacks out of `fingerprint`.
+    pub(super) fn exclude_omitted(&self, fingerprint: &mut Fingerprint) {
+        for path in self.paths_with(Placement::Omit) {
+            if !self.private_paths.contains(path) {
+                fingerprint.exclude(path);
+            }
+        }
+    }
+
+    fn paths_with(&self, wanted: Placement) -> impl Iterator<Item = &PathBuf> {
+        self.placements
+            .iter()
+            .filter(move |(_, placement)| **placement == wanted)
+            .map(|(path, _)| path)
+    }
+
+    /// Copies the project.
+    pub(super) fn copy_to(&self, to: &Path) -> io::Result<()> {
+        copy_with_times(
+            &self.top,
+            to,
+            &|path, is_dir| match self.placements.get(path) {
+                Some(placement) => *placement,
+                None if classify(path, is_dir).is_copied() => Placement::Copy,
+                // Another run has started since the walk.
+                None => Placement::Omit,
+            },
+        )
+    }
+
+    /// Fills the directory of a run from the project, or from the copy in which it was `built`.
+    pub(super) fn stage(&self, built: Option<&Path>, to: &Path) -> io::Result<()> {
+        match built {
+            Some(dir) => copy_with_times(dir, to, &|path, _| {
+                if path.ends_with(TESTS_DIR) {
+                    Placement::Link
+                } else {
+                    Placement::Copy
+                }
+            })?,
+            None => self.copy_to(to)?,
+        }
+
+        let handle = UntrustedDir::open(to)?;
+        for (_, name) in COMMAND_DIRS {
+            handle.create_dir_all(command_dir("".as_ref(), name))?;
+        }
+        Ok(())
+    }
+
+    /// Lets the command, or a step that builds it, read all that its copy refers to.
+    pub(super) fn expose_to(&self, program: &mut Program) {
+        program.is_test_command = true;
+        if is_shared(&self.top) {
+            program
+                .grants
+                .extend(self.paths_with(Placement::Link).cloned().map(Grant::Read));
+        } else {
+            program.grants.insert(0, Grant::Original(self.top.clone()));
+        }
+        program
+            .grants
+            .extend(self.private_paths.iter().cloned().map(Grant::Hidden));
+        for manager in &self.package_managers {
+            manager.expose_downloads(program);
+        }
+    }
+}
+
+fn is_reserved(relative: &Path) -> bool {
+    relative.to_string_lossy().starts_with(HIDDEN_PREFIX)
+}
+
+/// Returns whether Go would compile a test file together with one that the scenario gives.
+fn is_replaced_test(relative: &Path, given_files: &[String]) -> bool {
+    const SUFFIX: &str = "_test.go";
+    let is_sibling =
+        |given: &String| Path::new(given.trim_start_matches("./")).parent() == relative.parent();
+    relative.to_string_lossy().ends_with(SUFFIX)
+        && given_files
+            .iter()
+            .any(|given| given.ends_with(SUFFIX) && is_sibling(given))
+}
+
+fn place_directory(dir: &Path, command: &[String]) -> Placement {
+    let has = |name| lookup::exists(dir.join(name));
+    // Tools write caches to `node_modules`, so only its packages are linked.
+    let is_node_package = dir.iter().any(|name| name == "node_modules")
+        && (dir.ends_with(".pnpm") || has("package.json"));
+    if is_node_package || has("pyvenv.cfg") || (has("specifications") && has("gems")) {
+        return Placement::Link;
+    }
+
+    let is_cargo_cache = has("../.fingerprint") && !dir.ends_with("examples");
+    if !is_cargo_cache {
+        Placement::Copy
+    } else if command.iter().any(|word| word.contains("/deps/")) {
+        Placement::Link
+    } else {
+        Placement::Omit
+    }
+}
