@@ -10,6 +10,7 @@ use workloads::event::ExitStatus;
 use workloads::fault::ProcessState;
 
 use super::clock::describe_diagnostics;
+use super::denials::{self, Denial};
 use super::host::Host;
 use crate::driver::{NodeReport, RunSpec};
 use crate::prepare::scenario::Machine;
@@ -19,6 +20,7 @@ const FUTURE_CERTIFICATE: &str = "a certificate is not yet valid at the simulate
     date = \"today\" in [options], or pass --option date=today";
 const FILE_TOO_LARGE: &str = "the sandbox limits the length of a file (--disk-limit)";
 const DENIED_CALL: &str = "the sandbox denies some system calls, such as io_uring (--sandbox off)";
+const MAX_DENIALS: usize = 3;
 
 /// A run whose programs have ended, and whose files are still in place.
 pub(super) struct EndedRun<'a> {
@@ -49,16 +51,41 @@ impl EndedRun<'_> {
             circumstances
                 .refusals
                 .extend(self.find_untraced_refusal().map(str::to_owned));
+            let lines = self.error_lines();
+            let reported = self
+                .denials()
+                .into_iter()
+                .find(|denial| denial.is_reported_in(&lines));
+            circumstances
+                .refusals
+                .extend(reported.map(|denial| denial.describe()));
         }
         circumstances.stop_reason = circumstances.stop_reason.or(engine_limit);
         circumstances
     }
 
-    /// Returns a hint about the machine for a run that did not pass.
-    pub(super) fn hint(&self) -> Option<&'static str> {
+    /// Returns hints about the machine for a run that did not pass.
+    pub(super) fn hints(&self) -> Vec<String> {
         if self.checks_verdict() == Verdict::Valid {
-            return None;
+            return Vec::new();
         }
+
+        let lines = self.error_lines();
+        let mut denials = self.denials();
+        denials.retain(|denial| !denial.is_routine && !denial.is_reported_in(&lines));
+        let mut hints = Vec::from_iter(denials.iter().take(MAX_DENIALS).map(Denial::describe));
+        hints.extend(self.clock_hint().map(str::to_owned));
+        hints
+    }
+
+    fn denials(&self) -> Vec<Denial> {
+        match self.host {
+            Host::Virtual(world, _) => denials::find(world, self.spec),
+            Host::Real(..) => Vec::new(),
+        }
+    }
+
+    fn clock_hint(&self) -> Option<&'static str> {
         if self.is_traced() {
             return self.reports(Lack::Date).then_some(FUTURE_CERTIFICATE);
         }
@@ -113,8 +140,13 @@ impl EndedRun<'_> {
         self.reports(Lack::SystemCall).then_some(DENIED_CALL)
     }
 
-    /// Returns whether a program reports `lack`. The summaries quote the errors that are on stdout.
+    /// Returns whether a program reports `lack`.
     fn reports(&self, lack: Lack) -> bool {
+        lack.find_in(&self.error_lines().join("\n")).is_some()
+    }
+
+    /// Returns the end of stderr, and the summaries, which quote the errors that are on stdout.
+    fn error_lines(&self) -> Vec<&str> {
         let summaries = self
             .outcome
             .report
@@ -122,8 +154,7 @@ impl EndedRun<'_> {
             .iter()
             .map(|check| &check.summary);
         let errors = self.nodes.iter().flat_map(|node| &node.stderr_tail);
-        let lines: Vec<&str> = summaries.chain(errors).map(String::as_str).collect();
-        lack.find_in(&lines.join("\n")).is_some()
+        summaries.chain(errors).map(String::as_str).collect()
     }
 
     fn checks_verdict(&self) -> Verdict {

@@ -29,7 +29,7 @@ pub(super) struct FinishedRun {
     pub(super) stacks: Option<NodeStacks>,
     pub(super) switches: Vec<ThreadSwitch>,
     pub(super) circumstances: Circumstances,
-    pub(super) hint: Option<&'static str>,
+    pub(super) hints: Vec<String>,
     pub(super) reproducibility: Reproducibility,
 }
 
@@ -52,7 +52,7 @@ pub(super) fn write_verdict(
     }
     let base = base_verdict(directory, report.checks, run.recording, run.circumstances);
     run.warnings.extend(run.reproducibility.warnings);
-    run.warnings.extend(run.hint.map(str::to_owned));
+    run.warnings.extend(run.hints);
 
     let is_complete = base.is_complete() && base.circumstances.error.is_none();
     let replayable = run.reproducibility.level == DeterminismLevel::Exact && is_complete;

@@ -3,6 +3,7 @@
 //!
 //! - `clock`: selects virtual or real time.
 //! - `circumstances`: the facts about the machine from which a run is concluded.
+//! - `denials`: the files that the sandbox has kept from a test command.
 //! - `files`, `document`, [`environment`], [`report`]: write the files of a run.
 //! - `command`: the shell commands that reproduce a run.
 //! - `recorded_run`, `plan_file`, `recheck`: open and recheck a stored run.
@@ -23,6 +24,7 @@ mod calibrate;
 mod circumstances;
 mod clock;
 mod command;
+mod denials;
 pub(crate) mod describe;
 pub(crate) mod diff;
 mod document;
@@ -306,7 +308,7 @@ async fn execute(
     let milestones = outcome.milestones.clone();
     let result = document::FinishedRun {
         circumstances: ended.circumstances(cause),
-        hint: ended.hint(),
+        hints: ended.hints(),
         nodes,
         outcome,
         recording: recorder.finish(),

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
 use results::untrusted::UntrustedDir;
@@ -17,7 +18,7 @@ use super::test_build::TESTS_DIR;
 use crate::prepare::copy::{Placement, copy_with_times};
 use crate::program::files::{classify, classify_walked};
 use crate::program::fingerprint::Fingerprint;
-use crate::program::sandbox_policy::{COMMAND_DIRS, command_dir, is_granted_by_flag, is_shared};
+use crate::program::sandbox_policy::{COMMAND_DIRS, command_dir, granted_paths, is_shared};
 use crate::program::{Grant, Program, Settings};
 
 /// The project of a test command. All paths are canonical.
@@ -28,6 +29,8 @@ pub(super) struct Checkout {
     placements: BTreeMap<PathBuf, Placement>,
     /// The secrets, repositories and results.
     private_paths: Vec<PathBuf>,
+    /// The paths of `--sandbox-read`.
+    granted_paths: Vec<PathBuf>,
     package_managers: BTreeSet<PackageManager>,
 }
 
@@ -42,6 +45,7 @@ impl Checkout {
         let top = project.canonicalize()?;
         let mut checkout = Self {
             top: top.clone(),
+            granted_paths: granted_paths(settings),
             ..Self::default()
         };
 
@@ -55,9 +59,13 @@ impl Checkout {
                 .strip_prefix(&top)
                 .expect("the walk stays below its top");
 
-            let placement = if classify_walked(&entry).is_private() {
-                checkout.place_private(path, settings)
-            } else if is_reserved(relative) || is_replaced_test(relative, given_files) {
+            let class = classify_walked(&entry);
+            let placement = if class.is_private() {
+                checkout.place_private(path)
+            } else if !class.is_significant()
+                || is_reserved(relative)
+                || is_replaced_test(relative, given_files)
+            {
                 Placement::Omit
             } else if is_dir && !settings.trust.is_graded() {
                 place_directory(path, command)
@@ -79,8 +87,8 @@ impl Checkout {
         Ok(checkout)
     }
 
-    fn place_private(&mut self, path: &Path, settings: &Settings) -> Placement {
-        if is_granted_by_flag(path, settings) {
+    fn place_private(&mut self, path: &Path) -> Placement {
+        if self.granted_paths.iter().any(|granted| granted == path) {
             return Placement::Link;
         }
         // A link would hide its target, which the project chooses.
@@ -113,7 +121,7 @@ impl Checkout {
             to,
             &|path, is_dir| match self.placements.get(path) {
                 Some(placement) => *placement,
-                None if classify(path, is_dir).is_copied() => Placement::Copy,
+                None if classify(path, is_dir).is_significant() => Placement::Copy,
                 // Another run has started since the walk.
                 None => Placement::Omit,
             },
@@ -136,6 +144,20 @@ impl Checkout {
         let handle = UntrustedDir::open(to)?;
         for (_, name) in COMMAND_DIRS {
             handle.create_dir_all(command_dir("".as_ref(), name))?;
+        }
+
+        // The command has a home directory of its own, in which it must find what the user grants.
+        let user_home = std::env::home_dir().unwrap_or_default();
+        for path in &self.granted_paths {
+            if let Ok(relative) = path.strip_prefix(&user_home)
+                && let Some(parent) = relative.parent()
+                && handle
+                    .create_dir_all(command_dir("".as_ref(), "home").join(parent))
+                    .is_ok()
+            {
+                // This fails if the path lies around another one.
+                let _ = symlink(path, command_dir(to, "home").join(relative));
+            }
         }
         Ok(())
     }

@@ -121,13 +121,14 @@ pub(crate) fn extra_input_paths(settings: &Settings) -> Vec<PathBuf> {
     paths
 }
 
-/// Returns whether `--sandbox-read` names a canonical path.
-pub(crate) fn is_granted_by_flag(path: &Path, settings: &Settings) -> bool {
+/// Returns the canonical paths of `--sandbox-read`.
+pub(crate) fn granted_paths(settings: &Settings) -> Vec<PathBuf> {
     settings
         .flags
         .sandbox_read
         .iter()
-        .any(|granted| files::real_path(granted) == path)
+        .map(|path| files::real_path(path))
+        .collect()
 }
 
 /// Returns whether the project at `source` is built without a network. That applies to `grade`, and

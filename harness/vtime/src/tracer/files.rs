@@ -90,7 +90,8 @@ impl FileView {
     }
 
     pub(super) fn record_used_path(&mut self, path: &Path, is_change: bool) {
-        if self.used_paths.len() < MAX_OPENED_FILES {
+        let is_stub = self.stubs.contains(&path.to_string_lossy());
+        if !is_stub && self.used_paths.len() < MAX_OPENED_FILES {
             *self.used_paths.entry(path.into()).or_default() |= is_change;
         }
     }
