@@ -13,7 +13,8 @@ use workloads::event::{ExitStatus, OutputTail, SelfReport, TestStatus};
 use super::spec::RunFiles;
 use crate::program::Settings;
 use crate::program::diagnose::{
-    assertions, find_empty_test_run, parse_test_record, parse_tests, summarize_exit,
+    assertions, count_passed_tests, find_empty_test_run, parse_test_record, parse_tests,
+    summarize_exit,
 };
 use crate::supervisor::StderrLog;
 
@@ -254,18 +255,19 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
         }
     }
 
-    /// Returns the evidence that a successful task has run no test. Its records decide if it has
-    /// sent any, because its output also has the log of the code under test.
-    fn find_missing_tests(
-        &self,
-        node: usize,
-        stdout: &[String],
-        stderr: &[String],
-    ) -> Option<String> {
+    /// Returns the number of tests that a successful task has run, if its output says so. Its
+    /// records decide if there are any, since its output also has the log of the code under test.
+    fn count_tests(&self, node: usize, stdout: &[String], stderr: &[String]) -> Option<SelfReport> {
+        let find_no_tests = || find_empty_test_run(stdout, stderr);
         match self.test_records.get(&node) {
             Some(records) if records.has_result => None,
-            Some(_) => find_empty_test_run(stdout, stderr).or(Some("0 passed".to_owned())),
-            None => find_empty_test_run(stdout, stderr),
+            Some(_) => Some(SelfReport::NoTests(
+                find_no_tests().unwrap_or_else(|| "0 passed".to_owned()),
+            )),
+            None => match count_passed_tests(stdout, stderr) {
+                0 => find_no_tests().map(SelfReport::NoTests),
+                count => Some(SelfReport::PassedTests(count)),
+            },
         }
     }
 
@@ -278,6 +280,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
                 .with_stderr(node, |log| log.reset_tail(TASK_STDERR_LINES));
             if let Some(log) = &mut self.files.stdout[node] {
                 log.reset_tail(TASK_STDOUT_LINES);
+                log.keep_test_results();
             }
         }
         self.backend.start(node);
@@ -304,9 +307,8 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
                 summary.last_output = last_line
                     .filter(|_| stderr_tail.is_empty())
                     .map(|line| truncate(&line, MAX_LAST_OUTPUT_CHARS));
-            } else if let Some(line) = self.find_missing_tests(node, &log.tail(), &stderr_tail) {
-                self.engine
-                    .record_report(node, SelfReport::NoTests(line), &mut self.out);
+            } else if let Some(report) = self.count_tests(node, &log.tail(), &stderr_tail) {
+                self.engine.record_report(node, report, &mut self.out);
             }
         }
 

@@ -10,10 +10,11 @@ use std::path::{Path, PathBuf};
 
 use tokio::time::Instant;
 
-use crate::program::diagnose::SanitizerParser;
+use crate::program::diagnose::{SanitizerParser, may_be_test_result};
 
 /// Maximum number of bytes kept per line of the tail.
 const MAX_TAIL_LINE_BYTES: usize = 1000;
+const MAX_TEST_RESULTS: usize = 50_000;
 /// Maximum number of timestamps per log.
 const MAX_TIMESTAMPS: u32 = 200_000;
 
@@ -36,6 +37,8 @@ pub(crate) struct StderrLog {
     truncated: bool,
     tail: VecDeque<Vec<u8>>,
     tail_lines: usize,
+    /// The last lines before `tail` that may be results of tests, if they are wanted.
+    test_results: Option<VecDeque<Vec<u8>>>,
     /// The last line, if its newline has not arrived yet.
     partial_line: Vec<u8>,
     pub(crate) sanitizer: SanitizerParser,
@@ -59,6 +62,7 @@ impl StderrLog {
             truncated: false,
             tail: VecDeque::new(),
             tail_lines,
+            test_results: None,
             partial_line: Vec::new(),
             sanitizer: SanitizerParser::default(),
         })
@@ -115,7 +119,11 @@ impl StderrLog {
 
     /// Returns the last lines of the log, including an unterminated final line.
     pub(crate) fn tail(&self) -> Vec<String> {
-        let mut lines: Vec<String> = self.tail.iter().map(|line| clean_line(line)).collect();
+        let earlier = self.test_results.iter().flatten();
+        let mut lines: Vec<String> = earlier
+            .chain(&self.tail)
+            .map(|line| clean_line(line))
+            .collect();
         if !self.partial_line.is_empty() {
             lines.push(clean_line(&self.partial_line));
         }
@@ -128,6 +136,11 @@ impl StderrLog {
         self.tail_lines = lines;
         self.tail.clear();
         self.partial_line.clear();
+    }
+
+    /// Lets [`Self::tail`] also have the results of all tests that end from now on.
+    pub(crate) fn keep_test_results(&mut self) {
+        self.test_results = Some(VecDeque::new());
     }
 
     /// Returns true if some output was not written to the file.
@@ -172,6 +185,14 @@ impl StderrLog {
         if self.tail.len() > self.tail_lines
             && let Some(oldest) = self.tail.pop_front()
         {
+            if let Some(results) = &mut self.test_results
+                && may_be_test_result(&oldest)
+            {
+                results.push_back(oldest.clone());
+                if results.len() > MAX_TEST_RESULTS {
+                    results.pop_front();
+                }
+            }
             self.partial_line = oldest;
             self.partial_line.clear();
         }

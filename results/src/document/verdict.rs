@@ -4,11 +4,13 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use checker::Verdict;
+use checker::formatting::pluralize;
 use checker::report::{Anomaly, AnomalyCategory, CheckCategory, CheckResult};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use strum::IntoStaticStr;
+use workloads::checks::PASSED_TESTS_STAT;
 
 use super::{Circumstances, Evidence, Stats, StopReason, conclude};
 
@@ -209,6 +211,12 @@ impl VerdictDocument {
     pub fn summarize(checks: &[CheckResult]) -> String {
         if let Some(check) = Self::primary_failure(checks) {
             return check.summary.clone();
+        }
+        let passed_tests = checks
+            .iter()
+            .find_map(|check| check.stats.get(PASSED_TESTS_STAT)?.as_u64());
+        if let Some(count) = passed_tests {
+            return format!("{} passed", pluralize(count, "test"));
         }
         match checks.len() {
             0 => "nothing was checked".to_owned(),

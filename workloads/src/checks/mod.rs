@@ -41,7 +41,7 @@ pub use panic_guard::{CaughtPanic, catch_panic};
 use panic_guard::{PanicGuard, panic_result};
 use root_cause::CauseAnalyzer;
 use scenario::ScenarioResults;
-pub use scenario::test_statuses;
+pub use scenario::{PASSED_TESTS_STAT, test_statuses};
 pub use self_reports::{satisfied_assertions, worst_self_report};
 use side_channel::{SIDE_CHANNEL, SideChannelMonitor, SideChannelResult};
 use stale_responses::StaleResponses;

@@ -60,7 +60,7 @@ impl SelfReports {
                     .get_or_insert_with(|| format!("{node} {report}."));
             }
             // The exit code of its task decides whether a test counts.
-            SelfReport::Test(_) => {}
+            SelfReport::Test(_) | SelfReport::PassedTests(_) => {}
             SelfReport::NoTests(_) => {
                 let advice = "Check the filter in its command, and why tests are skipped.";
                 self.no_tests

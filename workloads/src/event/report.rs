@@ -23,6 +23,8 @@ pub enum SelfReport {
     Unreadable(String),
     /// A test runner has succeeded without running a test, and has printed this line.
     NoTests(String),
+    /// A test runner has succeeded, and has counted this many tests.
+    PassedTests(u64),
     /// A test has started or ended.
     Test(TestResult),
     /// A sanitizer has found a `defect`, such as `data race`. Each of the `accesses` has a form
@@ -70,6 +72,7 @@ impl fmt::Display for SelfReport {
                 Ok(())
             }
             Self::Test(test) => write!(f, "reported that {test}"),
+            Self::PassedTests(count) => write!(f, "passed {count} of its tests"),
             Self::NoTests(line) => write!(f, "ran no tests (`{line}`)"),
             Self::Unreadable(reason) => write!(f, "wrote assertions that cannot be read: {reason}"),
             Self::Sanitizer { defect, accesses } if accesses.is_empty() => {

@@ -21,4 +21,6 @@ pub(crate) use sanitizers::SanitizerParser;
 pub(crate) use stack_dump::parse_stack_dump;
 pub use stack_trace::{CrashInfo, summarize_exit};
 pub(crate) use stop_reason::is_kill;
-pub(crate) use test_results::{find_empty_test_run, parse_test_record, parse_tests};
+pub(crate) use test_results::{
+    count_passed_tests, find_empty_test_run, may_be_test_result, parse_test_record, parse_tests,
+};

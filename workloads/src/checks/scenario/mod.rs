@@ -15,8 +15,8 @@ use crate::event::{
 };
 use crate::timeline::FaultTimeline;
 use crate::workload::scenario::{Check, CheckTarget, Scenario, TaskPhase};
-pub use tasks::test_statuses;
 use tasks::{Attempt, TESTS_STAT, describe_faults, script_site};
+pub use tasks::{PASSED_TESTS_STAT, test_statuses};
 
 /// Maximum number of failed tests of one task that become anomalies.
 const MAX_FAILED_TESTS: usize = 100;
@@ -66,6 +66,10 @@ impl<'a> ScenarioResults<'a> {
             NodeEventKind::Reported(report) if let SelfReport::Test(test) = &**report => {
                 let attempt = self.attempts.entry(event.node.clone()).or_default();
                 attempt.on_test(test.clone(), faults.windows().len());
+            }
+            NodeEventKind::Reported(report) if let SelfReport::PassedTests(count) = **report => {
+                let attempt = self.attempts.entry(event.node.clone()).or_default();
+                attempt.reported_count = Some(count);
             }
             NodeEventKind::Checked(check) => self.outcomes.push(Outcome {
                 event: CheckEvent::clone(check),
@@ -117,7 +121,8 @@ impl<'a> ScenarioResults<'a> {
             CheckOutcome::Passed(count) => {
                 let evidence = Evidence::new(*count, "observation").ok_or("nothing was observed");
                 let summary = describe::describe_pass(check, process);
-                CheckResult::from_evidence(&check.name, &summary, evidence)
+                let result = CheckResult::from_evidence(&check.name, &summary, evidence);
+                self.with_passed_tests(result, process)
             }
             CheckOutcome::Unobserved(obstacle) => {
                 let reason = describe::describe_obstacle(check, process, obstacle);
@@ -135,6 +140,27 @@ impl<'a> ScenarioResults<'a> {
                 let summary = describe::describe_failure(self.scenario, check, process, failure);
                 CheckResult::from_anomaly(&check.name, Anomaly::new(failure.kind(), summary))
             }
+        }
+    }
+
+    /// Adds the number of tests to the pass of a test command. Withdraws that pass if the selected
+    /// test is not among them.
+    fn with_passed_tests(&self, result: CheckResult, task: &str) -> CheckResult {
+        let Some(command) = self.scenario.test_command() else {
+            return result;
+        };
+        let Some(attempt) = self.attempts.get(task) else {
+            return result;
+        };
+        if let Some(name) = &command.test
+            && !attempt.has_passed(name)
+        {
+            let summary = format!("Not tested: {name} is missing, was skipped, or did not finish.");
+            return CheckResult::unknown(&result.name, summary);
+        }
+        match attempt.passed_count() {
+            0 => result,
+            count => result.with_stat(PASSED_TESTS_STAT, count),
         }
     }
 

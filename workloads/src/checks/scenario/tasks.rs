@@ -12,6 +12,9 @@ use crate::timeline::{FaultTimeline, FaultWindow};
 /// The statistic of a task's check that has the status of each test.
 pub(super) const TESTS_STAT: &str = "tests";
 
+/// The statistic of a test command that has the number of its passed tests.
+pub const PASSED_TESTS_STAT: &str = "passed_tests";
+
 /// Maximum number of faults that the failure of a task lists.
 const MAX_LISTED_FAULTS: usize = 4;
 
@@ -22,6 +25,8 @@ pub(super) struct Attempt {
     pub(super) number: u32,
     /// The number of faults before the process started or exited.
     pub(super) earlier_faults: usize,
+    /// The number of passed tests according to the summary of the runner.
+    pub(super) reported_count: Option<u64>,
     /// The tests in the order of their first reports.
     tests: Vec<Test>,
     test_indices: BTreeMap<String, usize>,
@@ -60,6 +65,32 @@ impl Attempt {
         self.tests
             .iter()
             .filter(move |test| test.result.status == status)
+    }
+
+    pub(super) fn passed_count(&self) -> u64 {
+        self.reported_count
+            .unwrap_or_else(|| self.tests_with(TestStatus::Passed).count() as u64)
+    }
+
+    /// Returns whether the test that the command has selected by `name` has passed. A class, or a
+    /// test with parameters, passes if all of its cases do.
+    pub(super) fn has_passed(&self, name: &str) -> bool {
+        if let Some(&index) = self.test_indices.get(name) {
+            return self.tests[index].result.status == TestStatus::Passed;
+        }
+        // Some runners name only the tests that fail.
+        if self.tests.is_empty() {
+            return self.reported_count.is_some();
+        }
+
+        let is_case = |test: &&Test| {
+            test.result
+                .name
+                .strip_prefix(name)
+                .is_some_and(|rest| rest.starts_with(['.', ':', '[']))
+        };
+        let mut cases = self.tests.iter().filter(is_case).peekable();
+        cases.peek().is_some() && cases.all(|test| test.result.status == TestStatus::Passed)
     }
 
     pub(super) fn statuses(&self) -> BTreeMap<&str, TestStatus> {

@@ -17,7 +17,7 @@ use workloads::event::{TestResult, TestStatus};
 use super::CrashInfo;
 use super::location::{base_name, is_library_path};
 use runners::{Format, RUNNERS};
-pub(crate) use summary::find_empty_test_run;
+pub(crate) use summary::{count_passed_tests, find_empty_test_run};
 
 const MAX_TEXT_CHARS: usize = 200;
 
@@ -42,6 +42,17 @@ pub(crate) fn parse_tests(stdout: &[String], stderr: &[String]) -> Vec<TestResul
         .map(|format| combine(format.parse_sections(&output)))
         .find(|tests| !tests.is_empty())
         .unwrap_or_default()
+}
+
+/// Returns whether a line may be about a test of Go or Rust, whose results are spread over all of
+/// their output.
+pub(crate) fn may_be_test_result(line: &[u8]) -> bool {
+    let text = line.trim_ascii_start();
+    let is_go_log = text.len() < line.len() && memchr::memmem::find(text, b".go:").is_some();
+    is_go_log
+        || ["--- ", "=== ", "test "]
+            .iter()
+            .any(|start| text.starts_with(start.as_bytes()))
 }
 
 /// Compiles a pattern over lines. ASCII classes compile much faster than those of Unicode.

@@ -3,7 +3,7 @@
 /// The lines that one runner prints. Outside of `formats`, each pattern matches whole lines.
 pub(super) struct Runner {
     /// The lines that count tests. The number of tests that ran is the group `total` minus the
-    /// group `skipped`. A missing group is 0.
+    /// group `skipped`. A missing group is 0, and the group `one` stands for a total of 1.
     pub(super) summaries: &'static [&'static str],
     /// The lines that show a passed test. They count only together with one of `summaries`.
     pub(super) passed_tests: &'static [&'static str],
@@ -37,15 +37,15 @@ pub(super) const RUNNERS: &[Runner] = &[
     // go test -v
     Runner {
         summaries: &[
-            r"--- (?:PASS|SKIP): [^ \n]+ \([0-9.]+s\)",
+            r".*--- (?:(?<one>PASS)|SKIP): [^ /\n]+ \([0-9.]+s\)",
             r"testing: warning: no tests to run",
             // See `test_build`.
             r"no test executable was built",
         ],
-        passed_tests: &[r"--- PASS: [^ \n]+ \([0-9.]+s\)"],
         formats: &[Format {
             markers: &["=== RUN", "--- FAIL"],
-            header: r"^ *(?:===|---) (?<status>[A-Z]+):? +(?<name>[^ \n]+)",
+            // The code under test may have left a line unfinished.
+            header: r"(?:===|---) (?<status>[A-Z]+):? +(?<name>(?:Test|Example|Fuzz|Bench)[^ \n]*)",
             location: r"^ +(?<at>[^ \n]+\.go:\d+):",
             error: r"^(?: +[^ \n]+\.go:\d+: |[ \t]+Error:[ \t]+)(?<error>.+)",
             // Logs look like errors, but the last line is most likely one.
@@ -137,7 +137,7 @@ pub(super) const RUNNERS: &[Runner] = &[
         summaries: &[
             r"Tests: +(?:\d+ (?:failed|skipped|todo), )*(?:(?<total>\d+) passed, )?\d+ total",
             r"No tests found(?:, exiting with code 0| related to .*)?",
-            r"[#ℹ] pass (?<total>\d+)",
+            r"[#ℹ] pass +(?<total>\d+)",
         ],
         formats: &[Format {
             markers: &["Tests: ", "ℹ tests "],
@@ -156,11 +156,12 @@ pub(super) const RUNNERS: &[Runner] = &[
         ],
         ..NONE
     },
-    // Mocha and Playwright
+    // Mocha, Playwright and AVA
     Runner {
         summaries: &[
             r"  (?<total>\d+) pass(?:ing|ed) \([0-9.]+(?:ms|s|m|h)\)",
-            r"  \d+ skipped",
+            r"  (?<total>\d+) tests? passed",
+            r"  \d+ (?:tests? )?skipped",
         ],
         ..NONE
     },
@@ -180,11 +181,12 @@ pub(super) const RUNNERS: &[Runner] = &[
         ],
         ..NONE
     },
-    // RSpec and Minitest
+    // RSpec, Minitest and test-unit
     Runner {
         summaries: &[
             r"(?<total>\d+) examples?, 0 failures(?:, (?<skipped>\d+) pending)?",
             r"(?<total>\d+) runs, \d+ assertions, .*, (?<skipped>\d+) skips",
+            r"(?<total>\d+) tests, \d+ assertions, .*, (?<skipped>\d+) omissions, .*",
         ],
         ..NONE
     },

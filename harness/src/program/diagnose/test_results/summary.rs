@@ -1,4 +1,4 @@
-//! Reads from the output of a test runner whether any test ran.
+//! Reads from the output of a test runner how many tests ran.
 
 use checker::formatting::truncate;
 use regex::Regex;
@@ -17,7 +17,7 @@ pub(crate) fn find_empty_test_run(stdout: &[String], stderr: &[String]) -> Optio
     let mut empty_summary = None;
     for runner in RUNNERS {
         match runner.count_tests(&output) {
-            Some(TestCount::AtLeastOne) => return None,
+            Some(TestCount::Exactly(_) | TestCount::AtLeastOne) => return None,
             Some(TestCount::Zero(line)) => empty_summary = empty_summary.or(Some(line)),
             None => {}
         }
@@ -27,10 +27,25 @@ pub(crate) fn find_empty_test_run(stdout: &[String], stderr: &[String]) -> Optio
     Some(truncate(line.trim_matches(['=', ' ']), 100))
 }
 
+/// Returns the number of tests that a successful runner has passed, or 0 if it does not say.
+pub(crate) fn count_passed_tests(stdout: &[String], stderr: &[String]) -> u64 {
+    let output = plain_output(stdout, stderr);
+    if output.is_empty() {
+        return 0;
+    }
+    let mut counts = RUNNERS.iter().map(|runner| runner.count_tests(&output));
+    let exact = counts.find_map(|count| match count {
+        Some(TestCount::Exactly(count)) => Some(count),
+        _ => None,
+    });
+    exact.unwrap_or(0)
+}
+
 /// The number of tests that one runner has run.
 enum TestCount<'a> {
     /// None, according to this summary.
     Zero(&'a str),
+    Exactly(u64),
     AtLeastOne,
 }
 
@@ -38,6 +53,7 @@ impl Runner {
     /// Returns `None` if `output` has no summary of this runner.
     fn count_tests<'a>(&self, output: &'a str) -> Option<TestCount<'a>> {
         let mut first_summary = None;
+        let mut passed: u64 = 0;
         for pattern in self.summaries {
             for captures in whole_lines(pattern).captures_iter(output) {
                 let count = |name| {
@@ -45,11 +61,17 @@ impl Runner {
                         .name(name)
                         .map_or(0, |digits| digits.as_str().parse().unwrap_or(u64::MAX))
                 };
-                if count("total") > count("skipped") {
-                    return Some(TestCount::AtLeastOne);
-                }
+                let total = if captures.name("one").is_some() {
+                    1
+                } else {
+                    count("total")
+                };
+                passed = passed.saturating_add(total.saturating_sub(count("skipped")));
                 first_summary = first_summary.or(captures.get(0));
             }
+        }
+        if passed > 0 {
+            return Some(TestCount::Exactly(passed));
         }
         let summary = first_summary?.as_str();
 
