@@ -4,12 +4,15 @@
 //!
 //! `replay` and `shrink` need one run at a time and keep its directory, so they run in this
 //! process. `blame` and `crash_points` need many independent runs, so they use workers.
+//! So does `seeds`, which repeats a test command, and asks `timing` about each failure.
 
 pub mod blame;
 pub mod crash_points;
 pub(crate) mod debug;
 pub mod replay;
+pub(crate) mod seeds;
 pub mod shrink;
+mod timing;
 
 use std::path::Path;
 use std::time::Duration;

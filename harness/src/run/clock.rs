@@ -53,6 +53,7 @@ pub(super) fn select_clock(
         schedule: thread_schedule(plan),
         switches: plan.switches.clone(),
         stall_budget_ns: Some(plan.stall_budget_ns()),
+        max_stall_ns: plan.max_stall_ns,
         visible_cpus: plan.visible_cpus(),
         stagger_nodes: true,
         start_date_ns: match plan.options.date {

@@ -51,6 +51,7 @@ use engine::plan::{Plan, PlanError};
 use engine::{Milestones, Setup};
 use results::VerdictDocument;
 use results::run_dir::{EventWriter, NODES_DIR, RunDirError};
+use serde::{Deserialize, Serialize};
 use workloads::checks::RunReport;
 use workloads::options::{StartDate, UnknownNameError};
 use workloads::random::Seed;
@@ -78,7 +79,7 @@ pub(crate) use reuse::reuse_run;
 pub(crate) use verify::{CRASH_POINTS_CHECK_NAME, is_independent_of_events, with_check};
 
 /// The parameters of a run.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct RunRequest {
     /// The program that every node runs, or the programs of a scenario.
     pub program: Program,
@@ -111,7 +112,7 @@ impl RunRequest {
 }
 
 /// The location at which a run directory is created.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum RunLocation {
     /// A new directory `<root>/<workload>/<time>-<seed>` under this root.
     UnderRoot(PathBuf),

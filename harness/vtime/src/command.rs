@@ -31,6 +31,8 @@ pub struct Settings {
     /// Limit on the sum of all long stalls. See [`EventKind::Stall`]. With `None`, exploration
     /// takes no time: threads only yield, and only at system calls.
     pub stall_budget_ns: Option<TimeNs>,
+    /// The length to which each stall is shortened, after it has been drawn.
+    pub max_stall_ns: Option<TimeNs>,
     /// Number of CPUs reported to programs. They always run on a single CPU.
     pub visible_cpus: u32,
     /// Always polls descriptors by injecting system calls into the tracee, as if `pidfd_getfd` were
@@ -62,6 +64,7 @@ impl Default for Settings {
             schedule: SchedulingPolicy::Fair,
             switches: None,
             stall_budget_ns: None,
+            max_stall_ns: None,
             visible_cpus: 1,
             force_injected_polls: false,
             lookahead_ns: 1_000_000,

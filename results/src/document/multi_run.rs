@@ -1,10 +1,35 @@
 //! `splitbrain/tests/1`: several runs of one test, each with its own seed.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
 use checker::Verdict;
 use schemars::JsonSchema;
 use serde::Serialize;
+use workloads::checks::test_statuses;
+use workloads::event::TestStatus;
 
 use super::VerdictDocument;
+
+/// The statistic of a check that has, for each test whose failure needs a stall, its length in ms.
+pub const NEEDED_STALLS_STAT: &str = "needed_stalls_ms";
+
+/// A test that has failed with some seeds.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct FailingTest {
+    /// The name of the test, or else the kind of the failure.
+    pub name: String,
+    /// The number of runs in which it failed.
+    pub failures: usize,
+    /// The number of runs that may have reached it.
+    pub runs: usize,
+    /// The summary of one failure. One that needs no stall is preferred.
+    pub summary: String,
+    /// The length of the stall that this failure needs, in milliseconds.
+    pub needed_stall_ms: Option<u64>,
+    /// The command that replays this failure.
+    pub replay: String,
+}
 
 /// The results of several runs, as printed by `test --test-count N --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
@@ -17,7 +42,9 @@ pub struct MultiRunDocument {
     pub failed: Vec<String>,
     /// The number of requested runs that were not started.
     pub not_run: usize,
-    /// The runs, in order of execution.
+    /// The tests that failed in any run, the most frequent first.
+    pub tests: Vec<FailingTest>,
+    /// The runs, in the order of their seeds.
     pub runs: Vec<VerdictDocument>,
 }
 
@@ -41,7 +68,74 @@ impl MultiRunDocument {
             verdict,
             not_run,
             failed: failed.map(|run| run.seed.clone()).collect(),
+            tests: failing_tests(&runs),
             runs,
         }
     }
+}
+
+fn failing_tests(runs: &[VerdictDocument]) -> Vec<FailingTest> {
+    let mut failures: BTreeMap<String, Vec<FailingTest>> = BTreeMap::new();
+    for run in runs {
+        for (name, failure) in failures_of(run) {
+            failures.entry(name).or_default().push(failure);
+        }
+    }
+
+    // A crash keeps the later tests from starting.
+    let mut starts: BTreeMap<String, usize> = BTreeMap::new();
+    let mut has_passes = false;
+    for (name, status) in runs
+        .iter()
+        .flat_map(|run| &run.checks)
+        .flat_map(test_statuses)
+    {
+        *starts.entry(name).or_default() += 1;
+        has_passes |= status == TestStatus::Passed;
+    }
+
+    let mut tests = Vec::new();
+    for (name, mut examples) in failures {
+        examples.sort_by_key(|failure| failure.needed_stall_ms);
+        // Some runners name only the tests that fail.
+        let start_count = starts.get(&name).copied().filter(|_| has_passes);
+        tests.push(FailingTest {
+            failures: examples.len(),
+            runs: start_count.unwrap_or(runs.len()),
+            ..examples.swap_remove(0)
+        });
+    }
+    tests.sort_by_key(|test| Reverse(test.failures));
+    tests
+}
+
+/// Returns the failures of one run by name. A run that names no test counts under its cause.
+fn failures_of(run: &VerdictDocument) -> BTreeMap<String, FailingTest> {
+    let to_failure = |name: &str, summary: &str| FailingTest {
+        name: name.to_owned(),
+        failures: 1,
+        runs: 1,
+        summary: summary.to_owned(),
+        needed_stall_ms: run
+            .checks
+            .iter()
+            .find_map(|check| check.stats.get(NEEDED_STALLS_STAT)?.get(name)?.as_u64()),
+        replay: run.replay.clone(),
+    };
+
+    let mut failures = BTreeMap::new();
+    for anomaly in run.checks.iter().flat_map(|check| &check.anomalies) {
+        if let Some(site) = &anomaly.site {
+            failures
+                .entry(site.name.clone())
+                .or_insert_with(|| to_failure(&site.name, &anomaly.summary));
+        }
+    }
+    if failures.is_empty() && run.verdict == Verdict::Invalid {
+        failures.insert(
+            run.cause().to_owned(),
+            to_failure(run.cause(), &run.summary),
+        );
+    }
+    failures
 }

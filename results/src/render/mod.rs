@@ -27,5 +27,6 @@ pub use terminal::style::Style;
 pub use terminal::text::wrap_to_terminal;
 pub use terminal::{
     campaign_report, class_report, escape_for_terminal, full_grade_report, full_run_report,
-    grade_report, history_report, render_list, render_stacks, run_report, suite_check_report,
+    grade_report, history_report, multi_run_report, render_list, render_stacks, run_report,
+    suite_check_report,
 };

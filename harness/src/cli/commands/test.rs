@@ -9,7 +9,7 @@ use clap::Args;
 use results::document::MultiRunDocument;
 use results::outcome::CommandOutcome;
 use results::run_dir::DirLock;
-use results::{Exit, VerdictDocument, render};
+use results::{Exit, RunDir, VerdictDocument, render};
 use workloads::event::{MessageEvent, MessageEventKind};
 use workloads::loader::FileLoader;
 use workloads::{Event, Scenario};
@@ -21,9 +21,9 @@ use crate::cli::output::Output;
 use crate::cli::output::progress::Progress;
 use crate::cli::{FatalError, scenario};
 use crate::program::{Program, Settings};
-use crate::rerun::crash_points;
+use crate::rerun::{crash_points, seeds};
 use crate::run::store::DEFAULT_STORE_DIR;
-use crate::run::{self, RunLocation, RunRequest};
+use crate::run::{RunLocation, RunRequest};
 use crate::workers::{Executor, ProgressLine};
 
 /// The workload when `-w` is omitted, as in Maelstrom.
@@ -49,8 +49,8 @@ pub(crate) struct TestArgs {
     #[command(flatten)]
     pub(crate) run: RunFlags,
 
-    /// Run up to N times with different seeds, stopping at the first run that does not pass. The
-    /// JSON output includes every run.
+    /// Run up to N times with different seeds, stopping at the first run that does not pass. A
+    /// test command runs with all seeds, on all CPUs. The JSON output includes every run.
     #[arg(long, value_name = "N", default_value_t = 1)]
     #[arg(value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) test_count: u32,
@@ -111,7 +111,7 @@ pub(crate) fn run(
     run_seeds(args, &scenario, program, output, settings)
 }
 
-/// Runs the test with each seed. Stops at the first run that does not pass.
+/// Runs the test with each seed.
 fn run_seeds(
     args: &TestArgs,
     scenario: &Arc<Scenario>,
@@ -138,35 +138,51 @@ fn run_seeds(
     };
 
     let mut executor = Executor::new(args.program.limits.to_run_limits(), None, *output, settings)?;
+    let requests = (0..args.test_count).map(|number| RunRequest {
+        program: program.clone(),
+        seed: first_seed.nth(u64::from(number)),
+        options: options.clone(),
+        location: run_location(&args.program, number, args.test_count),
+        verify: args.program.verify,
+        clock: args.program.time,
+    });
+
+    if scenario.test_command().is_some() && args.test_count > 1 && args.crash_points.is_none() {
+        let runs = seeds::run_all(requests, &mut executor)?;
+        let tests = MultiRunDocument::new(runs, args.test_count as usize);
+        print_table(&tests, args, output, settings)?;
+        return Ok(executor
+            .signal_exit()
+            .unwrap_or(Exit::from_verdict(tests.verdict)));
+    }
+    run_until_failure(requests, args, &mut executor, output)
+}
+
+/// Executes and prints one run after the other. Stops at the first one that does not pass.
+fn run_until_failure(
+    requests: impl Iterator<Item = RunRequest>,
+    args: &TestArgs,
+    executor: &mut Executor,
+    output: &Output,
+) -> Result<Exit, FatalError> {
     let mut exit = Exit::Valid;
     let mut verdicts = Vec::new();
-    for number in 0..args.test_count {
-        let request = RunRequest {
-            program: program.clone(),
-            seed: first_seed.nth(u64::from(number)),
-            options: options.clone(),
-            location: run_location(&args.program, number, args.test_count),
-            verify: args.program.verify,
-            clock: args.program.time,
-        };
-
+    for (number, request) in (0..).zip(requests) {
         let label = progress_label(&request, number, args.test_count);
         let mut progress = Progress::new(output, &label);
         let mut watcher = |event: &Event| {
             log_message(args, &progress, event);
             progress.on_event(event);
         };
-        let mut verdict = executor.block_on(async |stop, settings| {
-            run::run(&request, &mut watcher, stop, settings).await
-        })?;
+        let mut verdict = seeds::run_one(&request, &mut watcher, executor)?;
         drop(progress);
 
         if let Some(max_points) = args.crash_points {
             let max_points = max_points.unwrap_or(u64::MAX);
-            verdict = crash_points::runner::sweep(&request, verdict, max_points, &mut executor)?;
+            verdict = crash_points::runner::sweep(&request, verdict, max_points, executor)?;
         }
         let is_decisive = verdict.verdict != Verdict::Valid || number + 1 == args.test_count;
-        print_result(&verdict, is_decisive, args, output, settings)?;
+        print_result(&verdict, is_decisive, args, output, &executor.settings)?;
         exit = match executor.signal_exit() {
             Some(signal_exit) => signal_exit,
             None if verdict.circumstances.error.is_some()
@@ -187,6 +203,26 @@ fn run_seeds(
         print_summary(&tests, args, output)?;
     }
     Ok(exit)
+}
+
+/// Prints the first of the worst runs of a test command, and then the tests that failed in any run.
+fn print_table(
+    tests: &MultiRunDocument,
+    args: &TestArgs,
+    output: &Output,
+    settings: &Settings,
+) -> Result<(), FatalError> {
+    if let Some(worst) = tests.runs.iter().find(|run| run.verdict == tests.verdict) {
+        RunDir::update_latest_link(DEFAULT_STORE_DIR.as_ref(), worst.run_dir.as_ref());
+        print_result(worst, true, args, output, settings)?;
+    }
+    match args.program.format {
+        Format::Json => output.print(&render::multi_run_to_json(tests)?),
+        Format::Human => output.print(&format!(
+            "\n{}",
+            render::multi_run_report(tests, output.style())
+        )),
+    }
 }
 
 /// Prints the summary of all runs, as a JSON document or as one line.
@@ -228,7 +264,8 @@ fn print_result(
         Format::Human => {
             let mut report = output.render_run_report(verdict);
             let (points, max_points) = Score::total(&verdict.checks);
-            if max_points > 0 {
+            // A single point says no more than the verdict.
+            if max_points > 1 {
                 report += &format!("Points:   {points} of {max_points}\n");
             }
             output.print(&report)?;

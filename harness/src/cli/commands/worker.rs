@@ -12,6 +12,7 @@ use crate::cli::suite::SuiteSelection;
 use crate::grade::class::ClassSubmission;
 use crate::grade::worker::{GivenProgram, GradeTask, Subject};
 use crate::rerun::Rerun;
+use crate::run::RunRequest;
 use crate::workers::{Task, serve_task};
 
 /// Arguments for the hidden `splitbrain worker` command.
@@ -33,6 +34,7 @@ pub(crate) fn run(args: &WorkerArgs, output: &Output) -> Result<Exit, FatalError
         GivenProgram::KIND => serve_task::<GradeTask<SuiteSelection, GivenProgram>>,
         ClassSubmission::KIND => serve_task::<GradeTask<SuiteSelection, ClassSubmission>>,
         Rerun::KIND => serve_task::<Rerun>,
+        RunRequest::KIND => serve_task::<RunRequest>,
         kind => return Err(FatalError::usage(format!("unknown kind of task `{kind}`"))),
     };
     serve(args.parent_pid, &args.dir, *output)?;

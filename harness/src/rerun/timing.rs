@@ -1,0 +1,113 @@
+//! Tells a test that assumes a fast machine from one that has a race.
+//!
+//! The control is the same schedule with shorter stalls. If the test passes there, its failure
+//! needs a thread to be slow, and not only to come second.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use checker::Verdict;
+use checker::report::CheckResult;
+use results::document::NEEDED_STALLS_STAT;
+use results::{RunDir, VerdictDocument};
+use workloads::checks::test_statuses;
+use workloads::event::TestStatus;
+
+use super::Rerun;
+use super::blame::Trial;
+use crate::error::FatalError;
+use crate::run::RunRequest;
+use crate::workers::{Executor, Task};
+
+/// The limits on a stall that are tried. The first one leaves all short stalls as they are.
+const STALL_LIMITS_NS: [u64; 4] = [1_024_000, 8_000_000, 64_000_000, 512_000_000];
+const NS_PER_MS: u64 = 1_000_000;
+
+/// The two limits on stalls between which a test starts to fail.
+struct Threshold {
+    passing_ms: u64,
+    failing_ms: u64,
+}
+
+/// Marks those failures of `run` that need a long stall. Takes up to four reruns.
+pub(super) fn mark_assumptions(
+    request: &RunRequest,
+    run: &mut VerdictDocument,
+    longest_stall_ns: u64,
+    executor: &mut Executor,
+) -> Result<(), FatalError> {
+    let sites = run
+        .checks
+        .iter()
+        .flat_map(|check| &check.anomalies)
+        .flat_map(|anomaly| &anomaly.site);
+    let mut undecided: BTreeSet<String> = sites.map(|site| site.name.clone()).collect();
+
+    let mut thresholds = BTreeMap::new();
+    for (index, limit_ns) in STALL_LIMITS_NS.into_iter().enumerate() {
+        if undecided.is_empty() || limit_ns >= longest_stall_ns {
+            break;
+        }
+        let mut plan = request.to_plan()?;
+        plan.max_stall_ns = Some(limit_ns);
+        let trial =
+            Rerun::new(plan, &request.program).execute(tempfile::tempdir()?.path(), executor)?;
+        if !trial.is_complete {
+            return Ok(());
+        }
+
+        undecided.retain(|name| has_passed(&trial, name));
+        let next_ns = STALL_LIMITS_NS.get(index + 1).copied().unwrap_or(u64::MAX);
+        for name in &undecided {
+            let threshold = Threshold {
+                passing_ms: limit_ns / NS_PER_MS,
+                failing_ms: next_ns.min(longest_stall_ns).div_ceil(NS_PER_MS),
+            };
+            thresholds.insert(name.clone(), threshold);
+        }
+    }
+
+    if !thresholds.is_empty() {
+        for check in &mut run.checks {
+            annotate(check, &thresholds);
+        }
+        run.conclude();
+        RunDir::open(Path::new(&run.run_dir))?.write_verdict(run)?;
+    }
+    Ok(())
+}
+
+fn has_passed(trial: &Trial, name: &str) -> bool {
+    trial.verdict == Verdict::Valid
+        || trial
+            .checks
+            .iter()
+            .any(|check| test_statuses(check).get(name) == Some(&TestStatus::Passed))
+}
+
+fn annotate(check: &mut CheckResult, thresholds: &BTreeMap<String, Threshold>) {
+    let mut stalls_ms = serde_json::Map::new();
+    for index in 0..check.anomalies.len() {
+        let Some(site) = &check.anomalies[index].site else {
+            continue;
+        };
+        let Some(&Threshold {
+            passing_ms,
+            failing_ms,
+        }) = thresholds.get(&site.name)
+        else {
+            continue;
+        };
+        stalls_ms.insert(site.name.clone(), failing_ms.into());
+        let message = format!(
+            "This points to an assumption about timing: the seed fails if a thread can stall for \
+             {failing_ms} ms, and passes with {passing_ms} ms."
+        );
+        check.extend_summary(index, &message);
+    }
+    if !stalls_ms.is_empty() {
+        check
+            .stats
+            .insert(NEEDED_STALLS_STAT.to_owned(), stalls_ms.into());
+    }
+}

@@ -1,0 +1,69 @@
+//! Renders the tests that failed in the runs of a test command.
+
+use checker::Verdict;
+use checker::formatting::truncate;
+
+use super::grid::Grid;
+use super::style::Style;
+use super::text::{footer_line, join_sections, verdict_paragraph};
+use crate::document::{FailingTest, MultiRunDocument};
+
+const MAX_DETAIL_CHARS: usize = 90;
+
+/// Renders a row and a replay command for each failing test, followed by the verdict.
+#[must_use]
+pub fn multi_run_report(document: &MultiRunDocument, style: Style) -> String {
+    let mut grid = Grid::new(&["#", "failed", "test"]);
+    let mut commands = String::new();
+    for (number, test) in (1..).zip(&document.tests) {
+        grid.push(vec![
+            format!("{number}").as_str().into(),
+            format!("{} of {}", test.failures, test.runs)
+                .as_str()
+                .into(),
+            describe_failure(test).as_str().into(),
+        ]);
+        commands += &footer_line(&format!("Replay {number}:"), &test.replay, style);
+    }
+
+    join_sections(vec![
+        grid.render(style, 0),
+        commands,
+        verdict_paragraph(document.verdict, &count_runs(document), style),
+    ])
+}
+
+fn describe_failure(test: &FailingTest) -> String {
+    let name = &test.name;
+    let summary = truncate(&test.summary, name.len() + MAX_DETAIL_CHARS);
+    match test.needed_stall_ms {
+        Some(stall_ms) => format!("{name} (timing: needs a stall of {stall_ms} ms)"),
+        None if summary.starts_with(name) => summary,
+        None => format!("{name}: {summary}"),
+    }
+}
+
+fn count_runs(document: &MultiRunDocument) -> String {
+    let count = |verdict| {
+        document
+            .runs
+            .iter()
+            .filter(|run| run.verdict == verdict)
+            .count()
+    };
+    let total = document.runs.len() + document.not_run;
+    let mut text = match document.verdict {
+        Verdict::Invalid => format!("{} of {total} runs failed", count(Verdict::Invalid)),
+        _ => format!("{} of {total} runs passed", count(Verdict::Valid)),
+    };
+
+    for (count, label) in [
+        (count(Verdict::Unknown), "UNKNOWN"),
+        (document.not_run, "not run"),
+    ] {
+        if count > 0 {
+            text += &format!(", {count} {label}");
+        }
+    }
+    text + "."
+}
