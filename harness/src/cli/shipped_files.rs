@@ -6,13 +6,16 @@ use std::path::Path;
 
 use results::Exit;
 use sandbox::lookup;
-use toml::{Table, Value};
+use toml::{Table, Value, toml};
 use walkdir::WalkDir;
-use workloads::Scenario;
+use workloads::scenario::escape_variables;
+use workloads::suite::RunItem;
+use workloads::{Scenario, extend_scenario, resolve_scenario};
 
 use super::FatalError;
 use crate::program::Settings;
 use crate::program::files::classify_walked;
+use crate::program::settings::Fact;
 
 /// Maximum total size of the files of one scenario. Every run stores them.
 const MAX_BYTES: u64 = 1 << 20;
@@ -84,6 +87,45 @@ pub(super) fn embed(
     } else {
         Ok(root.to_string())
     }
+}
+
+/// Adds the `files` of an item, which are in `dir`, to its scenario as `[[file]]` tables.
+pub(super) fn embed_in_item(
+    item: &mut RunItem,
+    dir: &Path,
+    settings: &Settings,
+) -> Result<(), FatalError> {
+    let mut tables = Vec::new();
+    for name in &item.files {
+        let mut remaining_bytes = MAX_BYTES;
+        let read =
+            || read_tree(dir, name, &mut remaining_bytes, settings).map(|files| files.to_string());
+        let listing = settings
+            .sources
+            .remember(&dir.join(name), Fact::SelfContainedText, read)
+            .map_err(|error| {
+                let message = format!("cannot read {name} next to the suite (`files`): {error}");
+                FatalError::new(Exit::NoInput, message)
+            })?;
+
+        for (path, text) in listing.parse::<Table>().expect("a table was formatted") {
+            let path = escape_variables(&path);
+            let text = escape_variables(text.as_str().unwrap_or_default());
+            tables.push(toml! {
+                path = path
+                text = text
+            });
+        }
+    }
+    if tables.is_empty() {
+        return Ok(());
+    }
+
+    let base = resolve_scenario(&item.options).expect("the suite has been loaded");
+    let scenario = extend_scenario(base, None, toml! { file = tables })
+        .map_err(|errors| FatalError::invalid_file("scenario", &base.name, &errors))?;
+    item.options.workload_text = scenario.run_options().workload_text;
+    Ok(())
 }
 
 /// Returns the text of each file at or below `dir/name`, by its path relative to `dir`.

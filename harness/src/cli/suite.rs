@@ -12,7 +12,7 @@ use workloads::suite::{BUILT_IN, Item, ItemKind, Suite, built_in};
 use workloads::{loader, workload_by_name, workload_names};
 
 use super::flags::strictness::Strictness;
-use super::{FatalError, scenario, workload};
+use super::{FatalError, scenario, shipped_files, workload};
 use crate::grade::{GradeRequest, GradeTarget, SuiteSource};
 use crate::program::settings::Fact;
 use crate::program::{Program, Settings};
@@ -80,7 +80,7 @@ fn resolve_paths(kind: &mut ItemKind, base: &Path, settings: &Settings) -> Resul
                 *name = path.to_string_lossy().into_owned();
             }
         }
-        ItemKind::Run(_) => {}
+        ItemKind::Run(run) => shipped_files::embed_in_item(run, base, settings)?,
         ItemKind::Transcript(case) => {
             for peer in case.peers.values_mut() {
                 *peer = locate_peer(peer, base, settings)?;

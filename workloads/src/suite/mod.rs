@@ -148,6 +148,22 @@ pub struct RunItem {
     #[serde(default, deserialize_with = "Expect::deserialize")]
     #[schemars(with = "Expect")]
     pub expect: Verdict,
+    /// Files and directories next to the suite file, which replace those at the same paths in the
+    /// submission before `command` runs.
+    #[serde(default)]
+    pub files: Vec<String>,
+}
+
+impl RunItem {
+    /// Creates runs that must pass.
+    fn new(options: RunOptions, seeds: Seeds) -> Self {
+        Self {
+            options,
+            seeds,
+            expect: Verdict::Valid,
+            files: Vec::new(),
+        }
+    }
 }
 
 /// The expected verdict of a run.
@@ -287,11 +303,7 @@ impl Suite {
                 points,
                 program: None,
                 visibility: None,
-                kind: ItemKind::Run(Box::new(RunItem {
-                    options,
-                    seeds: Seeds::Count(run_count),
-                    expect: Verdict::Valid,
-                })),
+                kind: ItemKind::Run(Box::new(RunItem::new(options, Seeds::Count(run_count)))),
             });
         }
 

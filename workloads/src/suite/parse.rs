@@ -98,11 +98,13 @@ pub(super) fn parse(text: &str, find: ScenarioResolver<'_>) -> Result<Suite, Fil
         let mut items: Vec<Item> = Vec::new();
         for (index, item) in raw.item.into_iter().enumerate() {
             let path = format!("item.{index}");
-            if items.iter().any(|other| other.id == item.id) {
-                let message = format!("duplicate item id `{}`", item.id);
-                file.cursor(&path).error("id", message);
+            for item in item.expand(file, &path, workload.as_ref(), find) {
+                if items.iter().any(|other| other.id == item.id) {
+                    let message = format!("duplicate item id `{}`", item.id);
+                    file.cursor(&path).error("id", message);
+                }
+                items.push(item);
             }
-            items.push(item.resolve(file, &path, workload.as_ref(), find));
         }
 
         Suite {
@@ -119,6 +121,47 @@ pub(super) fn parse(text: &str, find: ScenarioResolver<'_>) -> Result<Suite, Fil
 }
 
 impl RawItem {
+    /// Like [`Self::resolve`], but returns an item for each of `tests`, if there are any.
+    fn expand(
+        self,
+        file: &mut TomlFile<'_>,
+        path: &str,
+        default_workload: Option<&Arc<Workload>>,
+        find: ScenarioResolver<'_>,
+    ) -> Vec<Item> {
+        let raw = match &self.kind {
+            RawItemKind::Run(raw) if !raw.tests.is_empty() => raw,
+            _ => return vec![self.resolve(file, path, default_workload, find)],
+        };
+
+        let mut names = Vec::from_iter(raw.tests.keys().map(String::as_str));
+        file.sort_names(&format!("{path}.tests"), &mut names);
+
+        let mut items = Vec::new();
+        for name in names {
+            let run = raw.resolve(Some(name), file, path, default_workload, find);
+            let is_separator =
+                |character: char| !character.is_ascii_alphanumeric() && character != '_';
+            let words = Vec::from_iter(name.split(is_separator).filter(|word| !word.is_empty()));
+            items.push(Item {
+                id: format!("{}-{}", self.id, words.join(".")),
+                title: match &self.title {
+                    Some(title) => format!("{title}: {name}"),
+                    None => name.to_owned(),
+                },
+                points: raw.tests[name].into(),
+                program: None,
+                visibility: self.visibility.clone(),
+                kind: ItemKind::Run(Box::new(run)),
+            });
+            // The other tests would repeat the errors.
+            if file.has_errors() {
+                break;
+            }
+        }
+        items
+    }
+
     /// Validates the item at `path`. `default_workload` is the one in `[suite]`.
     fn resolve(
         self,
@@ -133,7 +176,7 @@ impl RawItem {
                 ItemKind::Transcript(Box::new(case))
             }
             RawItemKind::Run(raw) => {
-                let run = raw.resolve(file, path, default_workload, find);
+                let run = raw.resolve(None, file, path, default_workload, find);
                 ItemKind::Run(Box::new(run))
             }
             RawItemKind::Suite { suite } => ItemKind::Suite(suite),

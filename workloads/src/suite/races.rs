@@ -46,6 +46,7 @@ pub(super) fn item_for(workload: &Arc<Workload>) -> Option<Item> {
             options,
             seeds: Seeds::List(vec![Seed(1), Seed(2)]),
             expect: Verdict::Valid,
+            files: Vec::new(),
         })),
     })
 }

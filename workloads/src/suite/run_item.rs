@@ -9,20 +9,22 @@ use toml::Table;
 
 use super::RunItem;
 use crate::loader::registry::workload_by_name;
-use crate::loader::scenarios::{ScenarioResolver, extend_scenario, nested, scenario_of};
+use crate::loader::scenarios::{
+    ScenarioResolver, extend_scenario, load_scenario, nested, scenario_of,
+};
 use crate::options::RunOptions;
 use crate::rules::RawRule;
 use crate::syntax::toml_file::{TableCursor, TomlFile};
 use crate::workload::Workload;
 use crate::workload::scenario::{
-    Client, RawCheck, RawFault, RawRequest, Redirect, Scenario, Scope,
+    COMMAND_NAME, Client, RawCheck, RawFault, RawRequest, Redirect, Scenario, Scope,
 };
 
 /// The tables that an item adds to its scenario.
 const SCENARIO_TABLES: [&str; 6] = ["request", "fault", "check", "client", "call", "rule"];
 
 /// The keys of an item that are neither options nor tables of its scenario.
-const ITEM_KEYS: [&str; 12] = [
+const ITEM_KEYS: [&str; 16] = [
     "id",
     "title",
     "points",
@@ -35,6 +37,10 @@ const ITEM_KEYS: [&str; 12] = [
     "workload",
     "available",
     "may_avoid_links",
+    "command",
+    "dir",
+    "files",
+    "tests",
 ];
 
 #[derive(Deserialize, JsonSchema)]
@@ -48,6 +54,15 @@ pub(super) struct RawRun {
     /// The name of a built-in scenario, or the path to a scenario file relative to this file. If
     /// `workload` is also set, it replaces the scenario's own.
     scenario: Option<String>,
+    /// The test command of the submission's project, in place of a workload or a scenario.
+    #[schemars(length(min = 1), extend("examples" = [["go", "test", "-race"]]))]
+    command: Option<Vec<String>>,
+    /// The directory of the submission in which `command` runs. Defaults to its top.
+    dir: Option<String>,
+    /// The points for each test of `command`, by name. Each test runs on its own, and becomes an
+    /// item with the ID `ITEM-TEST`.
+    #[serde(default)]
+    pub(super) tests: BTreeMap<String, u16>,
     /// The nodes that must keep completing requests during the scheduled faults.
     #[serde(default)]
     available: Vec<String>,
@@ -76,9 +91,11 @@ pub(super) struct RawRun {
 
 impl RawRun {
     /// Loads and extends the scenario of the item at `path`, and validates its options. Omitted
-    /// options take the scenario's defaults. `default_workload` is the one in `[suite]`.
+    /// options take the scenario's defaults. `default_workload` is the one in `[suite]`. `test` is
+    /// one of `tests`.
     pub(super) fn resolve(
-        self,
+        &self,
+        test: Option<&str>,
         file: &mut TomlFile<'_>,
         path: &str,
         default_workload: Option<&Arc<Workload>>,
@@ -95,7 +112,10 @@ impl RawRun {
         } else {
             default_workload.cloned()
         };
-        let base = self.find_scenario(cursor, workload.as_ref(), find);
+        let base = match &self.command {
+            Some(command) => self.command_scenario(cursor, command, test),
+            None => self.find_scenario(cursor, workload.as_ref(), find),
+        };
         let replacement = if self.scenario.is_some() {
             workload.as_ref()
         } else {
@@ -106,7 +126,7 @@ impl RawRun {
             unchanged => unchanged,
         };
 
-        let mut run = self.run;
+        let mut run = self.run.clone();
         let defaults = scenario
             .as_ref()
             .map(Scenario::run_options)
@@ -125,6 +145,31 @@ impl RawRun {
         run
     }
 
+    fn command_scenario(
+        &self,
+        cursor: &mut TableCursor<'_, '_>,
+        command: &[String],
+        test: Option<&str>,
+    ) -> Option<Arc<Scenario>> {
+        cursor.reject_keys(
+            &["scenario", "workload", "program"],
+            "an item with a `command`",
+        );
+        if test.is_some() {
+            cursor.reject_keys(&["points"], "an item whose `tests` have the points");
+        }
+        for path in &self.run.files {
+            cursor.validate_relative_path("files", path);
+        }
+
+        let text = Scenario::text_for_command(command, self.dir.as_deref().unwrap_or("."), test);
+        let result = load_scenario(COMMAND_NAME, &text);
+        cursor.ok_or_report(
+            "command",
+            result.map_err(|invalid| invalid.errors[0].message.clone()),
+        )
+    }
+
     /// Returns the scenario that the item names, or else that of its `workload`.
     fn find_scenario(
         &self,
@@ -132,6 +177,7 @@ impl RawRun {
         workload: Option<&Arc<Workload>>,
         find: ScenarioResolver<'_>,
     ) -> Option<Arc<Scenario>> {
+        cursor.reject_keys(&["dir", "files", "tests"], "an item without a `command`");
         if let Some(name) = &self.scenario {
             return cursor.ok_or_report("scenario", find(name));
         }

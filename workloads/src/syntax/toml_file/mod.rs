@@ -151,12 +151,18 @@ impl<'a> TomlFile<'a> {
         ordered
     }
 
-    /// Sorts the names of the `[key.NAME]` tables into file order, and reports the invalid ones.
-    fn sort_and_validate_names(&mut self, key: &str, names: &mut [&str]) {
-        let mut cursor = self.cursor(key);
+    /// Sorts the keys of the table at the dotted path `key` into file order.
+    pub(crate) fn sort_names(&mut self, key: &str, names: &mut [&str]) {
+        let cursor = self.cursor(key);
         let parent = cursor.table.get_ref();
         names.sort_by_key(|name| parent.get(*name).map(|table| table.span().start));
+    }
 
+    /// Sorts the names of the `[key.NAME]` tables into file order, and reports the invalid ones.
+    fn sort_and_validate_names(&mut self, key: &str, names: &mut [&str]) {
+        self.sort_names(key, names);
+
+        let mut cursor = self.cursor(key);
         for name in names {
             if !is_valid_name(name) {
                 let message = format!("invalid name `{name}`: use only letters, digits, - and _");
