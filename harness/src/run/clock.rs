@@ -20,6 +20,9 @@ const WEAK_ISOLATION: &str = "isolation is weaker in real time, because the prog
 /// Maximum number of nodes that a diagnostic names.
 const MAX_LISTED_NODES: usize = 3;
 
+/// The longest step of time for a busy test, which has no server to keep waiting.
+const MAX_TEST_CHARGE_NS: u64 = 25_000_000;
+
 /// The clock that a run actually uses.
 pub(super) enum SelectedClock {
     /// Virtual time, provided by this world.
@@ -48,7 +51,7 @@ pub(super) fn select_clock(
         return select_real_time("requested with --time real".to_owned(), plan, scenario);
     }
 
-    let settings = Settings {
+    let mut settings = Settings {
         seed: plan.environment_seed().stream("entropy").next_u64(),
         schedule: thread_schedule(plan),
         switches: plan.switches.clone(),
@@ -65,6 +68,9 @@ pub(super) fn select_clock(
         is_precise: scenario.test_command().is_some(),
         ..Settings::default()
     };
+    if plan.layout.node_count == 0 {
+        settings.max_charge_ns = MAX_TEST_CHARGE_NS;
+    }
 
     match World::new(settings, plan.layout.ids.len()) {
         Ok(world) => Ok(SelectedClock::Virtual(Box::new(world))),

@@ -1,22 +1,24 @@
 //! Makes time pass for a process whose threads keep each other busy.
 //!
 //! A test may run a client as fast as it can until some seconds have passed. If computation were
-//! free, that would never end. Work is measured by what a replay repeats exactly, and what a print
-//! does not add: wake-ups of threads, and the time of clock reads. It fills a leaky bucket, which
-//! waiting drains. The cost of work grows with the level of that bucket, so a short computation
-//! stays about as fast as on a real machine, and an endless one needs few steps per second.
+//! free, that would never end. Work is measured by what a replay repeats exactly: wake-ups of
+//! threads, and reads of the clock. It fills a leaky bucket, which waiting drains. The cost of work
+//! grows with the level of that bucket, so a short computation stays about as fast as on a real
+//! machine, and an endless one needs few steps per second.
 
+use super::clock::RESOLUTION_NS;
+use super::poll_backoff::MAX_POLL_COST_NS;
 use crate::command::TimeNs;
 
-/// The work of one wake-up. One nanosecond of clock reads is one unit.
-pub(crate) const WAKEUP_WORK: u64 = 4_000;
+/// The work of one wake-up. The unit is a read of the clock.
+pub(crate) const WAKEUP_WORK: u64 = 4;
 /// The level up to which work is free.
-const FREE_LEVEL: u64 = 2_000 * WAKEUP_WORK;
-/// The rise of the level that makes each unit of work one nanosecond more expensive.
-const LEVEL_PER_NS: u64 = 2_000 * WAKEUP_WORK;
-const MAX_NS_PER_UNIT: u64 = 64;
+const FREE_LEVEL: u64 = 10_000;
+/// The rise of the level that makes each unit one microsecond more expensive.
+const LEVEL_PER_US: u64 = 1_000;
+const MAX_UNIT_COST_US: u64 = 128;
 /// The idle time that drains one unit.
-const DRAIN_NS: TimeNs = 5;
+const DRAIN_NS: TimeNs = 5_000;
 /// The length of a single wait that halves the level.
 const HALF_LIFE_NS: TimeNs = 1_000_000;
 
@@ -28,8 +30,10 @@ pub(crate) struct Load {
     pub(crate) page_ns: TimeNs,
     /// The process's number of empty polls at the last charge.
     empty_polls: u32,
-    /// The sum of all charges.
+    /// The sum of the charges that the program itself has caused.
     pub(crate) total_ns: TimeNs,
+    /// The time before which no thread of the process runs.
+    pub(crate) busy_until_ns: TimeNs,
 }
 
 impl Load {
@@ -39,23 +43,30 @@ impl Load {
         self.level = (self.level >> halvings).saturating_sub(idle_ns / DRAIN_NS);
     }
 
-    /// Returns the cost of one unit of work.
-    pub(crate) fn ns_per_unit(&self) -> u64 {
-        self.level.saturating_sub(FREE_LEVEL).div_ceil(LEVEL_PER_NS)
+    fn unit_cost_us(&self) -> u64 {
+        self.level.saturating_sub(FREE_LEVEL).div_ceil(LEVEL_PER_US)
     }
 
-    /// Returns the cost of `work` and of the clock reads since the last call.
-    pub(crate) fn charge(&mut self, mut work: u64, empty_polls: u32) -> TimeNs {
-        // Polls have a cost of their own.
-        if empty_polls == self.empty_polls {
-            work += self.page_ns;
-        }
-        self.page_ns = 0;
-        self.empty_polls = empty_polls;
+    /// Returns a lower bound on the clock reads since the last call, given the process's state.
+    ///
+    /// A read adds a nanosecond, or leads into the next microsecond. See `read_cost_ns`.
+    pub(crate) fn take_reads(&mut self, local_ns: TimeNs, empty_polls: u32) -> u64 {
+        let start_ns = local_ns.saturating_sub(std::mem::take(&mut self.page_ns));
+        let cheap_reads = (local_ns % RESOLUTION_NS).saturating_sub(start_ns % RESOLUTION_NS);
+        let steps = local_ns / RESOLUTION_NS - start_ns / RESOLUTION_NS;
 
-        let cost_ns = work.min(FREE_LEVEL) * self.ns_per_unit();
-        self.level = (self.level + work).min(FREE_LEVEL + MAX_NS_PER_UNIT * LEVEL_PER_NS);
-        self.total_ns += cost_ns;
+        // Polls have a cost of their own.
+        let polls = u64::from(empty_polls.abs_diff(self.empty_polls));
+        self.empty_polls = empty_polls;
+        cheap_reads + steps.saturating_sub(polls * MAX_POLL_COST_NS / RESOLUTION_NS)
+    }
+
+    /// Adds `work`, and returns its cost, up to `max_ns`.
+    pub(crate) fn charge(&mut self, work: u64, max_ns: TimeNs) -> TimeNs {
+        // The process can overwrite its clock page.
+        let work = work.min(FREE_LEVEL);
+        let cost_ns = max_ns.min(work * self.unit_cost_us() * RESOLUTION_NS);
+        self.level = (self.level + work).min(FREE_LEVEL + MAX_UNIT_COST_US * LEVEL_PER_US);
         cost_ns
     }
 }
@@ -65,7 +76,9 @@ mod tests {
     use super::*;
 
     fn wake(load: &mut Load, count: u32) -> TimeNs {
-        (0..count).map(|_| load.charge(WAKEUP_WORK, 0)).sum()
+        (0..count)
+            .map(|_| load.charge(WAKEUP_WORK, TimeNs::MAX))
+            .sum()
     }
 
     #[test]
@@ -84,7 +97,7 @@ mod tests {
         assert!(first_ns > 0 && wake(&mut load, 10_000) > 2 * first_ns);
 
         wake(&mut load, 1_000_000);
-        assert_eq!(load.ns_per_unit(), MAX_NS_PER_UNIT);
+        assert_eq!(load.unit_cost_us(), MAX_UNIT_COST_US);
         load.on_idle(20_000_000);
         assert_eq!(wake(&mut load, 1_000), 0);
     }

@@ -10,6 +10,7 @@ use crate::command::TimeNs;
 
 const POLLS_PER_DOUBLING: u32 = 8;
 const MAX_DOUBLINGS: u32 = 7;
+pub(super) const MAX_POLL_COST_NS: TimeNs = RESOLUTION_NS << MAX_DOUBLINGS;
 
 /// The polling state of a process since its last successful poll.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -10,7 +10,6 @@ use crate::command::TimeNs;
 use crate::memory::TraceeMemory;
 use crate::model::burst::Burst;
 use crate::model::clock::add_timer_slack;
-use crate::model::load::WAKEUP_WORK;
 use crate::sys::trace;
 use crate::sys::trace::{Stop, WaitResult};
 
@@ -51,11 +50,7 @@ impl World {
         thread.must_yield = false;
         thread.burst.futex_calls = 0;
 
-        let resume = std::mem::replace(&mut thread.resume, ResumeAction::Continue);
-        if blocked_at_ns.is_some() {
-            self.charge_load(id, WAKEUP_WORK);
-        }
-        match resume {
+        match std::mem::replace(&mut thread.resume, ResumeAction::Continue) {
             ResumeAction::RetrySyscall => self.handle_syscall(id, true),
             ResumeAction::Continue => self.resume_thread(id),
         }
@@ -224,6 +219,9 @@ impl World {
         {
             self.record_timeout(id, requested_ns);
             deadline_ns = Some(add_timer_slack(requested_ns));
+        }
+        if !is_retry {
+            self.charge_wait(id);
         }
         self.park(id, wait, deadline_ns);
         if is_retry {

@@ -279,6 +279,7 @@ impl World {
             TimerKey::TimerFd(owner, _)
             | TimerKey::Alarm(owner)
             | TimerKey::Aio(owner)
+            | TimerKey::Busy(owner)
             | TimerKey::Posix(owner, _) => *owner != id,
             TimerKey::Thread(_) | TimerKey::Stall(_) => true,
         });

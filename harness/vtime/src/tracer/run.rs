@@ -68,8 +68,8 @@ impl World {
             let Some(thread) = self.tasks.threads().get(&id) else {
                 return false;
             };
-            let node = self.tasks.process(thread.process).node;
-            !self.nodes[node].paused
+            let process = self.tasks.process(thread.process);
+            !self.nodes[process.node].paused && process.load.busy_until_ns <= self.now_ns
         })
     }
 

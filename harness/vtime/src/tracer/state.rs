@@ -345,6 +345,8 @@ pub(crate) enum TimerKey {
     Thread(ThreadId),
     /// The end of a stall, during which a runnable thread is not in the run queue.
     Stall(ThreadId),
+    /// The end of the time that a busy process has been charged.
+    Busy(ProcessId),
     /// A timerfd, identified by its process and file descriptor number.
     TimerFd(ProcessId, i32),
     /// The timer shared by `setitimer` and `alarm`.

@@ -1,13 +1,14 @@
 //! The global virtual clock, per-process local time, and timer expiration.
 
-use super::state::{Process, ProcessId, ThreadId, TimerKey};
+use super::state::{ProcessId, ThreadId, TimerKey};
 use super::syscalls::{changes, complete_requests, fd_probe, injected_io};
 use super::{World, go_runtime};
 use crate::command::TimeNs;
 use crate::image::page::{self, PageState, WAKE_SLOT_OPEN};
 use crate::memory::TraceeMemory;
-use crate::model::clock::{ClockKind, NodeClock, RESOLUTION_NS, busy_read_jitter_ns, read_cost_ns};
-use crate::model::timers::ExpiredTimer;
+use crate::model::clock::{ClockKind, NodeClock, busy_read_jitter_ns, read_cost_ns};
+use crate::model::load::WAKEUP_WORK;
+use crate::model::timers::{ExpiredTimer, Timer};
 use crate::sys::fd::eventfd_add;
 
 /// Limit on the time in a clock page, which its process can overwrite. It is about two years, so
@@ -47,6 +48,9 @@ impl World {
                 }
                 TimerKey::TimerFd(process, fd) => {
                     self.on_timer_fd_expired(process, fd, expirations);
+                }
+                TimerKey::Busy(_) => {
+                    self.timers.clear(key);
                 }
                 TimerKey::Aio(process) => complete_requests(self, process),
                 TimerKey::Alarm(process) => self.signal_process(process, libc::SIGALRM),
@@ -121,29 +125,46 @@ impl World {
     }
 
     /// Charges a busy process for `work` and for its clock reads. Call this only at stops that are
-    /// the same in every run.
-    pub(super) fn charge_load(&mut self, id: ThreadId, work: u64) {
+    /// the same in every run. Returns the cost.
+    fn charge_load(&mut self, id: ThreadId, work: u64) -> TimeNs {
+        let max_ns = self.settings.max_charge_ns;
         let process = self.thread_process_mut(id);
-        let was_notable = process.load.total_ns >= NOTABLE_LOAD_NS;
-        let cost_ns = process.load.charge(work, process.poll_backoff.empty_polls);
-        if !was_notable && process.load.total_ns >= NOTABLE_LOAD_NS {
+        let reads = process
+            .load
+            .take_reads(process.local_ns, process.poll_backoff.empty_polls);
+        let cost_ns = process.load.charge(work + reads, max_ns);
+        self.note_load(id, cost_ns);
+        self.charge_time(id, cost_ns);
+        cost_ns
+    }
+
+    fn note_load(&mut self, id: ThreadId, cost_ns: TimeNs) {
+        let total_ns = &mut self.thread_process_mut(id).load.total_ns;
+        let was_notable = *total_ns >= NOTABLE_LOAD_NS;
+        *total_ns += cost_ns;
+        if !was_notable && *total_ns >= NOTABLE_LOAD_NS {
             let note = "ran in a busy loop, so its computation took more and more virtual time";
             self.diagnostics
                 .record_note(Some(self.node_index(id)), note);
         }
-        // The nanoseconds of the local time count cheap clock reads.
-        self.charge_time(id, cost_ns - cost_ns % RESOLUTION_NS);
     }
 
-    /// Returns the local time after which clock reads trap. Those of a busy process trap sooner,
-    /// because the charge for them must also fit into the lookahead.
-    fn page_limit_ns(&self, process: &Process) -> TimeNs {
-        let limit_ns = self.now_ns + self.settings.lookahead_ns;
-        let start_ns = process
-            .local_ns
-            .saturating_sub(process.load.page_ns)
-            .min(limit_ns);
-        start_ns + (limit_ns - start_ns) / (1 + process.load.ns_per_unit())
+    /// Charges a busy process for a thread that blocks. Its other threads then wait where they are.
+    /// They would otherwise stop at their next clock read, inside the spin locks of their runtime.
+    pub(super) fn charge_wait(&mut self, id: ThreadId) {
+        let cost_ns = self.charge_load(id, WAKEUP_WORK);
+        let next_ns = self.thread_process(id).event_time_ns();
+        if cost_ns > 0 && next_ns > self.now_ns + self.settings.lookahead_ns / 4 {
+            self.thread_process_mut(id).load.busy_until_ns = next_ns;
+            let key = TimerKey::Busy(self.thread(id).process);
+            self.timers.set(
+                key,
+                Timer {
+                    next_ns,
+                    interval_ns: 0,
+                },
+            );
+        }
     }
 
     /// Charges virtual time for an empty poll, so that busy-waiting advances the clock.
@@ -267,7 +288,7 @@ impl World {
 
         PageState {
             local_ns: process.local_ns,
-            limit_ns: self.page_limit_ns(process),
+            limit_ns: self.now_ns + self.settings.lookahead_ns,
             empty_polls: process.poll_backoff.empty_polls,
             calls: process.page_calls,
             has_runnable_sibling: process.has_yielded && self.has_ready_sibling(id),
