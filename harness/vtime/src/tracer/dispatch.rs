@@ -137,7 +137,7 @@ impl World {
         if !self.tasks.is_running(id) {
             return;
         }
-        if is_retry && !matches!(action, SyscallAction::Block(..)) {
+        if !matches!(action, SyscallAction::Block(..)) {
             self.thread_mut(id).watched_fds.clear();
         }
 
