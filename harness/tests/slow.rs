@@ -13,6 +13,7 @@ mod cli {
     mod signals;
     mod usage;
 }
+mod commands;
 mod courses;
 mod docs {
     mod guides;

@@ -1,0 +1,76 @@
+//! Tests that `go test` and `cargo test` compile once, and run their tests with every seed.
+
+use support::require;
+use support::test_env::TestEnv;
+
+use super::{TEST, write_go_module};
+
+#[test]
+fn go_test_runs_from_any_directory_with_its_flags() {
+    let env = require!(TestEnv::with_tools(&["go"]));
+    write_go_module(
+        &env,
+        "func TestWrong(t *testing.T) { t.Fatal(`wrong sum`) }
+        func TestRight(t *testing.T) {}",
+    );
+    env.write(
+        "log/log_test.go",
+        "package log; import (`fmt`; `testing`)
+        func TestRight(t *testing.T) { for i := 0; i < 3000; i++ { fmt.Print(\"\\nlog\") } }",
+    );
+
+    env.assert_prints(
+        &format!("{TEST} -- go test ./..."),
+        1,
+        "FAIL: TestWrong failed in counter_test.go:3: wrong sum. ...",
+    );
+    env.assert_prints(
+        &format!("cd log && {TEST} -- go test -run \"Right|'\" ../..."),
+        0,
+        "PASS: 2 tests passed ...",
+    );
+    env.assert_exits(&format!("cd counter && {TEST} -- go test -run Missing"), 3);
+}
+
+#[test]
+fn compile_error_is_not_repeated_for_every_seed() {
+    let env = require!(TestEnv::with_tools(&["go"]));
+    write_go_module(&env, "func TestA(t *testing.T) { missing() }");
+
+    let document = env.run_json("test --seed 1 --test-count 1000 -- go test ./...");
+
+    assert_eq!(document["tests"][0]["name"], "build-failed");
+    assert!(document["not_run"].as_u64() > Some(900));
+}
+
+#[test]
+fn cargo_test_builds_once_with_the_downloaded_crates() {
+    let env = require!(TestEnv::with_tools(&["cargo"]));
+    // Splitbrain depends on this crate, so it has been downloaded.
+    env.write(
+        "Cargo.toml",
+        "package = { name = 'example', version = '0.1.0', edition = '2021' }
+        dependencies.cfg-if = '1'",
+    );
+    env.assert_succeeds("cp $ROOT/Cargo.lock .");
+    env.write(
+        "src/lib.rs",
+        "#[test]
+        fn writes_to_its_package() {
+            std::thread::sleep(std::time::Duration::from_secs(3000));
+            std::fs::write(concat!(env!(\"CARGO_MANIFEST_DIR\"), \"/output\"), []).unwrap();
+            std::fs::read(\"output\").unwrap();
+        }",
+    );
+
+    env.assert_prints(
+        &format!("{TEST} --test-count 3 -- cargo test --offline --lib"),
+        0,
+        "PASS: 1 test passed ... PASS: 3 of 3 runs passed.",
+    );
+
+    // The log of a build has its directory and its duration.
+    let builds = env
+        .stdout("for log in runs/command/*/nodes/*.build.stderr.log; do cksum < $log; done | uniq");
+    assert_eq!(builds.lines().count(), 1);
+}

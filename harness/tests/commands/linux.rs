@@ -1,0 +1,86 @@
+//! Tests the behavior of the kernel and of the clock on which ordinary tests rely.
+
+use support::require;
+use support::test_env::TestEnv;
+
+use super::{TEST, write_go_module};
+
+const KERNEL: &str = include_str!("../fixtures/commands/kernel.py");
+
+#[test]
+fn files_and_sockets_behave_as_on_linux() {
+    let env = require!(TestEnv::new());
+    env.write("kernel.py", KERNEL);
+
+    env.assert_prints(
+        &format!("{TEST} -- python3 kernel.py Files Writes Locks"),
+        0,
+        "PASS: 7 tests passed ...",
+    );
+    env.assert_prints(
+        &format!("{TEST} -- python3 kernel.py Urgent"),
+        3,
+        "UNKNOWN: ... (MSG_OOB)...",
+    );
+}
+
+#[test]
+fn programs_in_their_own_directories_have_ordinary_files_too() {
+    require!(support::host::full_sandbox());
+    let env = require!(TestEnv::new());
+    env.write("kernel.py", KERNEL);
+    env.write(
+        "s.toml",
+        "scenario.name = 's'
+        process = [{ name = 't', phase = 'test', command = ['python3', 'kernel.py', 'Files'] }]",
+    );
+
+    env.assert_succeeds(&format!("{TEST} s.toml"));
+}
+
+#[test]
+fn busy_client_makes_time_pass_reproducibly() {
+    require!(support::host::exact_replay());
+    let env = require!(TestEnv::with_tools(&["go"]));
+    write_go_module(&env, "");
+    env.write(
+        "counter/counter_test.go",
+        include_str!("../fixtures/commands/busy_test.go"),
+    );
+
+    env.assert_prints(
+        &format!("{TEST} --verify -- go test ./..."),
+        0,
+        "... Note: test: ran in a busy loop...",
+    );
+}
+
+#[test]
+fn grade_names_a_loop_that_never_sleeps() {
+    let env = require!(TestEnv::with_tools(&["go"]));
+    write_go_module(&env, "");
+    env.write(
+        "counter/counter_test.go",
+        "package counter; import (`testing`; `time`)
+        var spins int
+        func TestSelect(t *testing.T) {
+            inbox := make(chan int)
+            time.AfterFunc(time.Millisecond, func() { close(inbox) })
+            for { select { case <-inbox: return; default: spins++ } }
+        }",
+    );
+    env.write(
+        "s.toml",
+        "suite = { name = 's', title = 't' }
+        item = [{ id = 'a', kind = 'run', command = ['go', 'test', './...'] }]",
+    );
+
+    let grade = env.run_json("grade s.toml --dir .");
+
+    assert!(
+        grade["items"][0]["note"]
+            .to_string()
+            .contains("ran in a loop"),
+        "{grade:#}"
+    );
+}

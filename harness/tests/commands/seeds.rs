@@ -1,0 +1,62 @@
+//! Tests the exploration of a command, and the table of its failing tests.
+
+use support::test_env::TestEnv;
+use support::{Skip, require};
+
+use super::TEST;
+
+#[test]
+fn exploration_shows_several_cpus() {
+    require!(Skip::unless(
+        std::env::consts::ARCH == "x86_64",
+        "it needs x86-64"
+    ));
+    let env = require!(TestEnv::with_tools(&["c++"]));
+    env.assert_succeeds("c++ -O1 -pthread $FIXTURES/commands/pool.cpp -o pool");
+
+    env.assert_succeeds(&format!("{TEST} -- ./pool"));
+    env.assert_exits(&format!("{TEST} --explore -- ./pool"), 1);
+}
+
+#[test]
+fn table_has_rates_replays_and_assumptions_about_timing() {
+    let env = require!(TestEnv::with_exact_replay());
+    env.write("flaky.py", include_str!("../fixtures/commands/flaky.py"));
+
+    let document = env.run_json("test --seed 18 --explore 2 --test-count 5 -- python3 flaky.py");
+
+    let [wrong, impatient] = &document["tests"].as_array().unwrap()[..] else {
+        panic!("expected two rows: {}", document["tests"]);
+    };
+    assert_eq!(wrong["name"], "Pool.test_wrong");
+    assert_eq!([&wrong["failures"], &wrong["runs"]], [5, 5]);
+    assert!(wrong["needed_stall_ms"].is_null());
+    assert!((8..=64).contains(&impatient["needed_stall_ms"].as_u64().unwrap()));
+    env.assert_prints(
+        impatient["replay"].as_str().unwrap(),
+        0,
+        "The replay is identical",
+    );
+}
+
+#[test]
+fn run_says_which_threads_it_could_not_explore() {
+    let env = require!(TestEnv::with_tools(&["node", "ruby"]));
+
+    for (command, has_note) in [
+        ("node -e 'fs.stat(`.`, () => {})'", false),
+        (
+            "node -e 'new worker_threads.Worker(`1`, { eval: true })'",
+            true,
+        ),
+        ("ruby -e 'Thread.new {}.join'", true),
+    ] {
+        let run = env.run_json(&format!("test --seed 1 --explore -- {command}"));
+
+        assert_eq!(
+            run["warnings"].to_string().contains("only at system calls"),
+            has_note,
+            "{command}"
+        );
+    }
+}
