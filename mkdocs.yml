@@ -67,6 +67,7 @@ nav:
       - reference/anomalies.md
       - reference/protocol.md
       - reference/programs.md
+      - reference/test-commands.md
       - reference/formats.md
       - reference/workload-files.md
       - reference/raft-table.md
