@@ -34,7 +34,8 @@ pub(crate) fn run_one(
     let is_command =
         resolve_scenario(&request.options).is_ok_and(|scenario| scenario.test_command().is_some());
     if is_command && run.replayable {
-        timing::mark_assumptions(request, &mut run, longest_stall_ns, executor)?;
+        let longest_stall_ms = longest_stall_ns.div_ceil(1_000_000) as u32;
+        timing::mark_assumptions(request, &mut run, longest_stall_ms, executor)?;
     }
     Ok(run)
 }

@@ -19,21 +19,20 @@ use crate::error::FatalError;
 use crate::run::RunRequest;
 use crate::workers::{Executor, Task};
 
-/// The limits on a stall that are tried. The first one leaves all short stalls as they are.
-const STALL_LIMITS_NS: [u64; 4] = [1_024_000, 8_000_000, 64_000_000, 512_000_000];
-const NS_PER_MS: u64 = 1_000_000;
+/// The values of `max_stall` that are tried.
+const STALL_LIMITS_MS: [u32; 4] = [1, 8, 64, 512];
 
 /// The two limits on stalls between which a test starts to fail.
 struct Threshold {
-    passing_ms: u64,
-    failing_ms: u64,
+    passing_ms: u32,
+    failing_ms: u32,
 }
 
 /// Marks those failures of `run` that need a long stall. Takes up to four reruns.
 pub(super) fn mark_assumptions(
     request: &RunRequest,
     run: &mut VerdictDocument,
-    longest_stall_ns: u64,
+    longest_stall_ms: u32,
     executor: &mut Executor,
 ) -> Result<(), FatalError> {
     let sites = run
@@ -44,12 +43,12 @@ pub(super) fn mark_assumptions(
     let mut undecided: BTreeSet<String> = sites.map(|site| site.name.clone()).collect();
 
     let mut thresholds = BTreeMap::new();
-    for (index, limit_ns) in STALL_LIMITS_NS.into_iter().enumerate() {
-        if undecided.is_empty() || limit_ns >= longest_stall_ns {
+    for (index, limit_ms) in STALL_LIMITS_MS.into_iter().enumerate() {
+        if undecided.is_empty() || limit_ms >= longest_stall_ms {
             break;
         }
         let mut plan = request.to_plan()?;
-        plan.max_stall_ns = Some(limit_ns);
+        plan.options.max_stall = Some(limit_ms);
         let trial =
             Rerun::new(plan, &request.program).execute(tempfile::tempdir()?.path(), executor)?;
         if !trial.is_complete {
@@ -57,11 +56,11 @@ pub(super) fn mark_assumptions(
         }
 
         undecided.retain(|name| has_passed(&trial, name));
-        let next_ns = STALL_LIMITS_NS.get(index + 1).copied().unwrap_or(u64::MAX);
+        let next_ms = STALL_LIMITS_MS.get(index + 1).copied().unwrap_or(u32::MAX);
         for name in &undecided {
             let threshold = Threshold {
-                passing_ms: limit_ns / NS_PER_MS,
-                failing_ms: next_ns.min(longest_stall_ns).div_ceil(NS_PER_MS),
+                passing_ms: limit_ms,
+                failing_ms: next_ms.min(longest_stall_ms),
             };
             thresholds.insert(name.clone(), threshold);
         }

@@ -56,7 +56,7 @@ pub(super) fn select_clock(
         schedule: thread_schedule(plan),
         switches: plan.switches.clone(),
         stall_budget_ns: Some(plan.stall_budget_ns()),
-        max_stall_ns: plan.max_stall_ns,
+        max_stall_ns: plan.options.max_stall.map(|ms| u64::from(ms) * 1_000_000),
         visible_cpus: plan.visible_cpus(),
         stagger_nodes: true,
         start_date_ns: match plan.options.date {

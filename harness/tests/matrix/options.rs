@@ -24,7 +24,7 @@ const DELAY: &str = "nemesis=[\"delay\"]";
 
 /// Every option, with a value, and another option without which it may be refused. The values are
 /// valid in both JSON and TOML.
-const OPTIONS: [(&str, &str, &str); 37] = [
+const OPTIONS: [(&str, &str, &str); 38] = [
     ("availability", "0.5", ""),
     ("concurrency", "3", ""),
     ("consistency_models", "\"linearizable\"", ""),
@@ -42,6 +42,7 @@ const OPTIONS: [(&str, &str, &str); 37] = [
     ("max_latency_max", "0.001", ""),
     ("max_latency_median", "0.001", ""),
     ("max_msgs_per_op", "0.001", ""),
+    ("max_stall", "1", "explore=1"),
     ("max_txn_length", "1", ""),
     ("max_writes_per_key", "1", ""),
     ("nemesis", "[\"pause\"]", ""),

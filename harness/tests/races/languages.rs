@@ -10,7 +10,7 @@ use super::{assert_verdict, set_up, set_up_native};
 fn assert_exposes(env: &TestEnv, command: &str) {
     env.assert_succeeds(&format!("splitbrain test --seed 1 -- {command} racy"));
     // Without long stalls, no thread sleeps through the work of the others.
-    let explore = "--explore 2 --time-limit 0.001 --";
+    let explore = "--explore 2 --option max_stall=1 --";
     assert_verdict(env, &format!("{explore} {command} racy"), "invalid");
     assert_verdict(env, &format!("--explore 2 -- {command} correct"), "valid");
 }
@@ -62,7 +62,7 @@ fn python_switches_only_where_the_interpreter_can() {
         ("c_call", true),
         ("loop", true),
     ] {
-        let args = format!("--explore 2 --time-limit 0.001 -- python3 bytecode.py {function} 60");
+        let args = format!("--explore 2 --option max_stall=1 -- python3 bytecode.py {function} 60");
         assert_verdict(&env, &args, if is_racy { "invalid" } else { "valid" });
 
         let native = format!("python3 bytecode.py {function} 300000");
@@ -126,5 +126,5 @@ fn forked_child_and_spin_loop_survive_breakpoints() {
         }",
     );
     env.assert_succeeds("cc -O2 -pthread -o fork fork.c");
-    assert_verdict(&env, "--explore --time-limit 0.001 -- ./fork", "valid");
+    assert_verdict(&env, "--explore --option max_stall=1 -- ./fork", "valid");
 }

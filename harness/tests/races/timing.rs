@@ -78,7 +78,7 @@ fn request_that_times_out_during_a_stall_is_excused() {
 fn wall_clock_starts_at_any_fraction_of_a_second() {
     let env = require!(set_up());
     env.assert_succeeds(
-        "splitbrain test --explore --time-limit 0.001 --seed 1 --test-count 10 --out runs/all \
+        "splitbrain test --explore --option max_stall=1 --seed 1 --test-count 10 --out runs/all \
          -- date +%1N",
     );
     let output = env.stdout("cat runs/all/*/nodes/test.stdout.log");

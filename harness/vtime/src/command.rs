@@ -31,7 +31,7 @@ pub struct Settings {
     /// Limit on the sum of all long stalls. See [`EventKind::Stall`]. With `None`, exploration
     /// takes no time: threads only yield, and only at system calls.
     pub stall_budget_ns: Option<TimeNs>,
-    /// The length to which each stall is shortened, after it has been drawn.
+    /// The length to which each long stall is shortened, after it has been drawn.
     pub max_stall_ns: Option<TimeNs>,
     /// Number of CPUs reported to programs. They always run on a single CPU.
     pub visible_cpus: u32,

@@ -136,6 +136,10 @@ pub struct RunOptions {
     /// Replace fair thread scheduling with seeded random scheduling, which preempts a thread about
     /// once every N system calls (virtual time only).
     pub explore: Option<u32>,
+    /// The longest time for which exploration stalls a thread, in milliseconds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1))]
+    pub max_stall: Option<u32>,
     /// Stop the run as soon as a violation is certain.
     pub stop_on_violation: bool,
     /// Checks to skip: `progress`, `availability`, `side-channel` or any workload-specific check.
@@ -182,6 +186,7 @@ impl Default for RunOptions {
             max_latency_max: None,
             lenient: false,
             explore: None,
+            max_stall: None,
             stop_on_violation: false,
             without: Vec::new(),
         }

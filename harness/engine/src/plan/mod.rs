@@ -67,9 +67,6 @@ pub struct Plan {
     /// nanoseconds by its ID.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub switches: Option<BTreeMap<u64, u64>>,
-    /// The length in nanoseconds to which the stalls of exploration are shortened.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub max_stall_ns: Option<u64>,
     /// Whether `grade` made the run. A replay then distrusts the program as `grade` did.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_graded: bool,
@@ -179,7 +176,6 @@ impl Plan {
             fork: None,
             variation: 0,
             switches: None,
-            max_stall_ns: None,
             is_graded: false,
             auth_tag: None,
         };
@@ -227,7 +223,6 @@ impl Plan {
             fork: _,
             variation: _,
             switches: _,
-            max_stall_ns: _,
             // This only restricts.
             is_graded: _,
             // These are only compared.

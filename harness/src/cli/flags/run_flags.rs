@@ -279,7 +279,7 @@ mod tests {
     use crate::run::{ExecutionMode, test_command};
 
     /// Two values for every option. The first is not the default.
-    const VALUES: [(&str, &str, &str); 37] = [
+    const VALUES: [(&str, &str, &str); 38] = [
         ("availability", "0.5", "'total'"),
         ("concurrency", "7", "'2n'"),
         ("consistency_models", "'read-committed'", "['serializable']"),
@@ -297,6 +297,7 @@ mod tests {
         ("max_latency_max", "600", "0.5"),
         ("max_latency_median", "400", "0.5"),
         ("max_msgs_per_op", "20", "0"),
+        ("max_stall", "1", "64"),
         ("max_txn_length", "2", "10"),
         ("max_writes_per_key", "3", "100"),
         ("nemesis", "['kill', 'partition']", "['loss']"),
@@ -355,6 +356,7 @@ mod tests {
         // Some options have an effect only together with another.
         let context = match key {
             "latency_dist" => "latency = 5",
+            "max_stall" => "explore = 2",
             "nemesis" => "",
             _ => "nemesis = ['delay', 'power']",
         };

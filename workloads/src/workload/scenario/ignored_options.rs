@@ -153,6 +153,7 @@ impl Scenario {
             "loss" | "duplicate" if !has_links => "the run has only one node",
             "latency" if !has_latency => "the run has only one node",
             "latency_dist" if options.latency.unwrap_or(0.0) <= 0.0 => "no `latency` is set",
+            "max_stall" if options.explore.is_none() => "`explore` is not set",
             "service_failure" if !options.services => "the services are turned off",
             "availability" if !options.is_check_enabled(key) => "its check is skipped",
             "time_limit" if !is_timed && options.explore.is_none() => {

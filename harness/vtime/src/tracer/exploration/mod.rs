@@ -147,16 +147,6 @@ impl World {
         thread.was_stalled = true;
     }
 
-    /// Returns whether a thread or a goroutine in the process of `id` is suspended.
-    pub(super) fn has_suspended_thread(&mut self, id: ThreadId) -> bool {
-        let is_stalled = |thread: &ThreadId| self.timers.get(TimerKey::Stall(*thread)).is_some();
-        let has_stall = self.may_stall() && self.thread_process(id).threads.iter().any(is_stalled);
-        has_stall
-            || self
-                .breakpoints(id)
-                .is_some_and(|breakpoints| !breakpoints.waiters.is_empty())
-    }
-
     /// Returns the time that the thread sees, without the nanoseconds that clock reads have added.
     fn thread_time_ns(&self, id: ThreadId) -> TimeNs {
         self.thread_process(id).event_time_ns().max(self.now_ns)
@@ -200,7 +190,12 @@ impl World {
                 time_ns,
             ),
         };
-        stall_ns = stall_ns.min(self.settings.max_stall_ns.unwrap_or(TimeNs::MAX));
+        // Short stalls stay as they are, and so does the schedule up to the first long one.
+        if stall_ns >= LONG_STALL_NS
+            && let Some(max_ns) = self.settings.max_stall_ns
+        {
+            stall_ns = stall_ns.min(max_ns);
+        }
         if is_goroutine && stall_ns < MIN_GOROUTINE_STALL_NS {
             stall_ns = 0;
         }
