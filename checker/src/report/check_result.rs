@@ -222,9 +222,13 @@ impl CheckResult {
         self.anomalies.clear();
     }
 
-    /// Removes the advice to change the run, for a reader who did not choose its options.
+    /// Removes each sentence that advises a longer run, for a reader who did not choose the run.
     pub fn remove_run_advice(&mut self) {
-        self.summary = self.summary.replace(&format!(" {LONGER_RUN_ADVICE}"), "");
+        let sentences = self.summary.split_inclusive(". ");
+        let kept: String = sentences
+            .filter(|sentence| !sentence.starts_with("Try a longer run"))
+            .collect();
+        kept.trim_end().clone_into(&mut self.summary);
     }
 
     /// Appends `message` to the summary of `anomalies[anomaly_index]`. For the first anomaly, also

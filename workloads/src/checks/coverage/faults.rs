@@ -318,8 +318,8 @@ impl FaultCoverage {
             "none of the requested faults started, because the syncs or messages that they wait \
              for never occurred. Try a longer run or other faults."
         } else if classes.is_empty() {
-            "no fault was active while a client or a task was at work. Make the test longer, \
-             lower --nemesis-interval, or schedule a [[fault]]."
+            "no fault was active while a client or a task was at work. Try a longer run, a lower \
+             --nemesis-interval, or a [[fault]]."
         } else if classes.keys().all(|class| class.kind == Fault::Duplicate) {
             "the nodes sent no UDP datagrams to each other, and TCP discards duplicates. Choose \
              another fault."
