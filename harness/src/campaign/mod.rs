@@ -226,6 +226,11 @@ impl Batch for RunBatch<'_> {
         Ok(Some((tag, task)))
     }
 
+    fn on_notice(&mut self, tag: &StartedRun, _: tasks::FailureFound) {
+        let cell = &self.request.manifest.cells[tag.planned.cell];
+        self.has_found_failure |= cell.control.is_none();
+    }
+
     fn on_finish(
         &mut self,
         tag: StartedRun,
@@ -240,7 +245,6 @@ impl Batch for RunBatch<'_> {
         let elapsed = self.progress.elapsed().saturating_sub(started_at);
         self.schedule
             .finish_run(planned.cell, has_failed, elapsed.as_millis() as u64);
-        self.has_found_failure |= has_failed && cell.control.is_none();
 
         let seed = results::seed::display(&planned.seed);
         let name = format!("{}, {}, seed {seed}", cell.program, cell.label());

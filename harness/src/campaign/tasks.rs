@@ -31,7 +31,7 @@ use crate::run::recorded_run::RecordedRun;
 use crate::run::report::save_html;
 use crate::run::{self, ExecutionMode, RunLocation, RunRequest, test_command};
 use crate::supervisor::ClockMode;
-use crate::workers::{Executor, MAX_SUMMARY_CHARS, Task, WorkerError};
+use crate::workers::{Executor, MAX_SUMMARY_CHARS, Task, WorkerError, send_notice};
 
 /// The limits for shrinking one failure of a campaign.
 const SHRINK_LIMITS: SearchLimits = SearchLimits {
@@ -64,9 +64,13 @@ pub(crate) struct RunTask {
     work_s: Option<f64>,
 }
 
+/// Announces a failure before the reruns that diagnose and shrink it.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct FailureFound;
+
 impl Task for RunTask {
     const KIND: &'static str = "run";
-    type Notice = ();
+    type Notice = FailureFound;
     type Output = RunRecord;
 
     /// Executes the run. A new failure is diagnosed, and one that may not replay is repeated.
@@ -79,6 +83,10 @@ impl Task for RunTask {
 
         let is_unexpected =
             run.verdict == Verdict::Invalid && !self.must_fail && !run.is_interrupted();
+        if is_unexpected {
+            send_notice::<Self>(FailureFound);
+        }
+
         let mut record = self.to_record(&run);
         // Without a sandbox, a program can keep files from one run to the next.
         let may_differ = !run.replayable || executor.settings.layers.is_none();
