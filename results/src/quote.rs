@@ -89,7 +89,8 @@ pub fn strip_ansi(text: &str) -> String {
 
 /// Returns whether a line of stderr only logs a sent or received message, as Maelstrom's libraries
 /// do. Returns `false` for error messages and for the indented lines of stack traces.
-pub(crate) fn is_message_log(line: &str) -> bool {
+#[must_use]
+pub fn is_message_log(line: &str) -> bool {
     const VERBS: [&str; 6] = ["receiv", "recv", "sent", "send", "<", ">"];
     const ERRORS: [&str; 5] = ["error", "exception", "panic", "fail", "unknown"];
     let line = line.to_lowercase();

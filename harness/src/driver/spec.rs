@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use engine::plan::Plan;
 use engine::{Engine, HostLimits, Setup};
+use results::document::UncaughtError;
 use results::untrusted::UntrustedDir;
 use workloads::Scenario;
 use workloads::event::ExitStatus;
@@ -52,6 +53,8 @@ pub(crate) struct NodeReport {
     pub(crate) stderr_tail: Vec<String>,
     /// Whether the node's stderr exceeded the size limit.
     pub(crate) stderr_truncated: bool,
+    /// The first error that has ended a thread.
+    pub(crate) uncaught: Option<UncaughtError>,
 }
 
 /// The files that a driver reads and writes.

@@ -45,6 +45,10 @@ pub(super) fn score_transcript(item: &Item, outcome: Result<TranscriptRun, Strin
 
     let result = run.result;
     let has_crashed = matches!(run.termination, Termination::Exited(status) if status.is_failure());
+    // The note has the error of a crash already.
+    let uncaught = run
+        .uncaught
+        .filter(|error| !has_crashed || error.location != crash_location(&run.stderr_tail));
     let mut row = base_result(item, result.verdict);
     if result.verdict != Verdict::Valid {
         let label = match crash_location(&run.stderr_tail) {
@@ -59,7 +63,9 @@ pub(super) fn score_transcript(item: &Item, outcome: Result<TranscriptRun, Strin
             Some(kind) => kind.to_string(),
             None => transcript_failure_kind(&result, has_crashed),
         };
-        row.stderr_tail = run.stderr_tail;
+        if uncaught.is_none() || has_crashed {
+            row.stderr_tail = run.stderr_tail;
+        }
     }
 
     // After a crash, a diff of only missing lines is not informative.
@@ -75,6 +81,7 @@ pub(super) fn score_transcript(item: &Item, outcome: Result<TranscriptRun, Strin
         note: result.note,
         ..row
     }
+    .with_uncaught(uncaught)
 }
 
 /// Classifies a failed transcript, so that the same mistake has the same label in every item.
@@ -311,6 +318,7 @@ pub(super) fn score_sub_suite(item: &Item, grade: &GradeDocument) -> ItemResult 
             requests: failed.requests.clone(),
             details: failed.details.clone(),
             stderr_tail: failed.stderr_tail.clone(),
+            uncaught: failed.uncaught.clone(),
             runs: failed.runs.clone(),
             ..result
         };

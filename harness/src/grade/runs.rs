@@ -87,7 +87,15 @@ impl Grader<'_> {
         {
             result.note = warning;
         }
-        result
+
+        let uncaught = match result.failed_run() {
+            Some(run) => run.evidence.uncaught.clone(),
+            None => result
+                .runs
+                .iter()
+                .find_map(|run| run.evidence.uncaught.clone()),
+        };
+        result.with_uncaught(uncaught)
     }
 
     /// Returns the timing of the program. It is measured once, if the suite asks for that.

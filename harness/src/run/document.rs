@@ -6,7 +6,7 @@ use engine::EngineOutcome;
 use engine::plan::Plan;
 use results::document::{
     Circumstances, DeterminismLevel, NodeExit, NodeReport, NodeStacks, Stats, SwitchEvidence,
-    ThreadSwitch, TimeMode,
+    ThreadSwitch, TimeMode, UncaughtError,
 };
 use results::run_dir::{EvidenceQuery, RecordingSummary};
 use results::{RunDir, VerdictDocument};
@@ -50,7 +50,8 @@ pub(super) fn write_verdict(
             .iter_mut()
             .for_each(CheckResult::remove_run_advice);
     }
-    let base = base_verdict(directory, report.checks, run.recording, run.circumstances);
+    let mut base = base_verdict(directory, report.checks, run.recording, run.circumstances);
+    base.evidence.uncaught = find_uncaught(plan, &run.nodes, &base);
     run.warnings.extend(run.reproducibility.warnings);
     run.warnings.extend(run.hints);
 
@@ -114,6 +115,33 @@ pub(super) fn write_verdict(
 
     save_verdict(&mut document, directory);
     document
+}
+
+/// Returns the first uncaught error, with all nodes that had it. A crash or a failed test at the
+/// same line has its own report, and is more important than any other such error.
+fn find_uncaught(
+    plan: &Plan,
+    nodes: &[driver::NodeReport],
+    run: &VerdictDocument,
+) -> Option<UncaughtError> {
+    let site = run
+        .primary_anomaly()
+        .and_then(|anomaly| anomaly.site.as_ref());
+    let mut first: Option<UncaughtError> = None;
+    for (id, node) in plan.layout.ids.iter().zip(nodes) {
+        let Some(error) = &node.uncaught else {
+            continue;
+        };
+        if site.is_some_and(|site| site.location == error.location) {
+            return None;
+        }
+
+        let first = first.get_or_insert_with(|| error.clone());
+        if first.identity() == error.identity() {
+            first.nodes.push(id.clone());
+        }
+    }
+    first
 }
 
 /// Adds what the tracer has observed to a run that did not pass.

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use tokio::time::Instant;
 
-use crate::program::diagnose::{SanitizerParser, may_be_test_result};
+use crate::program::diagnose::{SanitizerParser, UncaughtParser, may_be_test_result};
 
 /// Maximum number of bytes kept per line of the tail.
 const MAX_TAIL_LINE_BYTES: usize = 1000;
@@ -42,6 +42,7 @@ pub(crate) struct StderrLog {
     /// The last line, if its newline has not arrived yet.
     partial_line: Vec<u8>,
     pub(crate) sanitizer: SanitizerParser,
+    pub(crate) uncaught: UncaughtParser,
 }
 
 impl StderrLog {
@@ -65,6 +66,7 @@ impl StderrLog {
             test_results: None,
             partial_line: Vec::new(),
             sanitizer: SanitizerParser::default(),
+            uncaught: UncaughtParser::default(),
         })
     }
 
@@ -176,6 +178,9 @@ impl StderrLog {
     }
 
     fn finish_line(&mut self) {
+        if self.uncaught.needs_line(&self.partial_line) {
+            self.uncaught.on_line(clean_line(&self.partial_line));
+        }
         if self.sanitizer.needs_line(&self.partial_line) {
             self.sanitizer.on_line(&clean_line(&self.partial_line));
         }

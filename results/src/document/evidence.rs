@@ -6,7 +6,7 @@ use checker::EventKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::SwitchEvidence;
+use super::{SwitchEvidence, UncaughtError};
 
 /// The operations and messages that the anomalies of a run refer to.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -18,6 +18,9 @@ pub struct Evidence {
     /// A node's stderr output at the time of the first anomaly.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stderr: Option<StderrExcerpt>,
+    /// The first error that ended a thread of a node. A passing run can have one too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub uncaught: Option<UncaughtError>,
     /// The stacks of the first node that crashed or did not respond.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stacks: Option<NodeStacks>,

@@ -1,10 +1,12 @@
 //! `splitbrain/grade/1`: the result of a suite, with points.
 
+use std::collections::BTreeSet;
+
 use checker::Verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{ItemCause, VerdictDocument};
+use super::{ItemCause, UncaughtError, VerdictDocument};
 
 /// The result of running a suite, as printed by `grade --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -78,6 +80,24 @@ impl GradeDocument {
     /// Returns the items, with each nested suite replaced by its leaf items.
     pub(crate) fn leaves(&self) -> Vec<&ItemResult> {
         self.items.iter().flat_map(ItemResult::leaves).collect()
+    }
+
+    /// Returns the distinct uncaught errors that occurred only in items that passed.
+    pub(crate) fn uncaught_warnings(&self) -> Vec<&UncaughtError> {
+        let mut items = self.leaves();
+        items.sort_by_key(|item| item.verdict == Verdict::Valid);
+
+        let mut seen = BTreeSet::new();
+        let mut errors = Vec::new();
+        for item in items {
+            if let Some(error) = &item.uncaught {
+                let is_new = seen.insert(error.identity());
+                if is_new && item.verdict == Verdict::Valid {
+                    errors.push(error);
+                }
+            }
+        }
+        errors
     }
 
     /// Iterates over the runs of all items, and the failed startup check.
@@ -183,6 +203,9 @@ pub struct ItemResult {
     /// the build failed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stderr_tail: Vec<String>,
+    /// The first error that ended a thread of the program, even if the item passed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub uncaught: Option<UncaughtError>,
     /// The Gradescope visibility of the item, if the suite sets one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub visibility: Option<String>,
@@ -217,10 +240,27 @@ impl ItemResult {
             requests: Vec::new(),
             details: Vec::new(),
             stderr_tail: Vec::new(),
+            uncaught: None,
             items: Vec::new(),
             runs: Vec::new(),
             visibility: None,
         }
+    }
+
+    /// Adds an uncaught error, and starts the note with it.
+    #[must_use]
+    pub fn with_uncaught(mut self, uncaught: Option<UncaughtError>) -> Self {
+        if let Some(error) = &uncaught {
+            let label = if self.verdict == Verdict::Valid {
+                "Warning: "
+            } else {
+                ""
+            };
+            self.note = format!("{label}{error} {}", self.note)
+                .trim_end()
+                .to_owned();
+        }
+        Self { uncaught, ..self }
     }
 
     /// Returns whether the state of the machine may have kept this item from being decided.

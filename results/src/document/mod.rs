@@ -17,6 +17,7 @@ mod sandbox_info;
 mod stats;
 mod suite_check;
 mod switches;
+mod uncaught;
 mod verdict;
 
 pub use checker::report::{LatencyMs, MessageCounts, OpCounts};
@@ -41,6 +42,7 @@ pub use suite_check::{
     ItemCoverage, SuiteCheckDocument, UnstableItem, VariantOutcome, VariantResult,
 };
 pub use switches::{SwitchEvidence, ThreadKind, ThreadSwitch};
+pub use uncaught::UncaughtError;
 pub use verdict::{DeterminismLevel, NodeExit, NodeReport, TimeMode, VerdictDocument};
 
 #[cfg(test)]

@@ -95,6 +95,15 @@ impl VerdictDocument {
         }
     }
 
+    /// Returns the summary. If the run did not pass, an uncaught error comes before it.
+    #[must_use]
+    pub fn headline(&self) -> String {
+        match &self.evidence.uncaught {
+            Some(error) if self.verdict != Verdict::Valid => format!("{error} {}", self.summary),
+            _ => self.summary.clone(),
+        }
+    }
+
     /// Returns the first anomaly of the check that `primary_failure` selects.
     #[must_use]
     pub fn primary_anomaly(&self) -> Option<&Anomaly> {

@@ -266,6 +266,9 @@ impl ProcessBackend<'_> {
                 starts: state.starts,
                 stderr_tail: self.supervisor.stderr_tail(node),
                 stderr_truncated: self.supervisor.is_stderr_truncated(node),
+                uncaught: self
+                    .supervisor
+                    .with_stderr(node, |log| log.uncaught.error()),
             });
         }
         reports

@@ -94,6 +94,7 @@ impl Node {
             starts: self.starts,
             stderr_tail: self.stderr.tail(),
             stderr_truncated: self.stderr.is_truncated(),
+            uncaught: self.stderr.uncaught.error(),
         }
     }
 }

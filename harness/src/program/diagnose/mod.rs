@@ -1,6 +1,7 @@
 //! Explains the failure of a program from its output and its exit.
 //!
 //! - `stack_trace`, `stack_dump`: the error of a crash, and the stacks of all threads.
+//! - `uncaught`: an error that has ended only one thread.
 //! - `assertions`, `sanitizers`, `test_results`: what a program reports itself.
 //! - `location`: the source locations in all of these.
 //! - `messages`: the errors with which tools report that the machine lacks something.
@@ -14,6 +15,7 @@ mod stack_dump;
 mod stack_trace;
 pub(crate) mod stop_reason;
 mod test_results;
+mod uncaught;
 
 pub(crate) use location::parse_source_lines;
 pub(crate) use messages::Lack;
@@ -24,3 +26,4 @@ pub(crate) use stop_reason::is_kill;
 pub(crate) use test_results::{
     count_passed_tests, find_empty_test_run, may_be_test_result, parse_test_record, parse_tests,
 };
+pub(crate) use uncaught::UncaughtParser;

@@ -139,7 +139,11 @@ fn parse_go(lines: &[&str]) -> Option<CrashInfo> {
 
 /// Parses the two lines of a Go frame, unless it belongs to the runtime.
 fn parse_go_frame(function_line: &str, location_line: &str) -> Option<Location> {
-    if function_line.starts_with("panic(") || function_line.starts_with("runtime.") {
+    const RUNTIME_PREFIXES: [&str; 3] = ["panic(", "runtime.", "net/http."];
+    if RUNTIME_PREFIXES
+        .iter()
+        .any(|prefix| function_line.starts_with(prefix))
+    {
         return None;
     }
     let location = location_line.strip_prefix('\t')?.split(' ').next()?;

@@ -14,7 +14,7 @@ use checker::Verdict;
 use checker::report::AnomalyKind;
 use engine::plan::Plan;
 use engine::{ScriptEnd, Setup};
-use results::document::{StopReason, conclude};
+use results::document::{StopReason, UncaughtError, conclude};
 use results::run_dir::remove_tree;
 use workloads::checks::worst_self_report;
 use workloads::event::{ExitStatus, Language, StartError};
@@ -49,6 +49,8 @@ pub struct TranscriptRun {
     pub anomaly: Option<AnomalyKind>,
     /// The last lines of the program's stderr.
     pub stderr_tail: Vec<String>,
+    /// The first error that has ended a thread of the program.
+    pub uncaught: Option<UncaughtError>,
     /// The wall time of the case.
     pub elapsed: Duration,
 }
@@ -157,6 +159,7 @@ pub async fn run_transcript(
         termination,
         anomaly,
         stderr_tail,
+        uncaught: nodes[node].uncaught.clone(),
         elapsed: start_time.elapsed(),
     })
 }

@@ -272,7 +272,7 @@ impl TestReport {
         });
         Self {
             run: Some(Box::new(run.clone())),
-            ..Self::new(&run.workload, run.verdict, &run.summary, cases.collect())
+            ..Self::new(&run.workload, run.verdict, &run.headline(), cases.collect())
         }
     }
 

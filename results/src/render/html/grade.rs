@@ -9,7 +9,7 @@ use checker::report::Anomaly;
 use maud::{Markup, html};
 
 use super::layout::{
-    LinkBase, badge, command_block, headline, page, render_code_spans, verdict_bar,
+    LinkBase, badge, command_block, headline, log_block, page, render_code_spans, verdict_bar,
 };
 use super::run::node_state;
 use super::table::{Cell, Controls, table};
@@ -233,15 +233,6 @@ fn anomaly_evidence(anomaly: &Anomaly, run: &VerdictDocument) -> Markup {
         details {
             summary { "About " (anomaly.kind) }
             p { (render_code_spans(anomaly.kind.meaning())) }
-        }
-    }
-}
-
-fn log_block(title: &str, lines: &[String]) -> Markup {
-    html! {
-        @if !lines.is_empty() {
-            h3 { (title) }
-            pre.log { @for line in lines { (escape_control(line)) "\n" } }
         }
     }
 }

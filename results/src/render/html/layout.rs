@@ -6,7 +6,7 @@ use checker::Verdict;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-use crate::quote::{escape_and_truncate_end, escape_and_truncate_middle};
+use crate::quote::{escape_and_truncate_end, escape_and_truncate_middle, escape_control};
 use crate::run_dir::REPORT_FILE;
 
 const STYLE: &str = include_str!("page.css");
@@ -199,6 +199,16 @@ pub(super) const VERDICTS: [Verdict; 3] = [Verdict::Valid, Verdict::Unknown, Ver
 /// Renders a shell command that a single click selects in full.
 pub(super) fn command_block(text: &str) -> Markup {
     html! { @if !text.is_empty() { p.command { code { (text) } } } }
+}
+
+/// Renders lines of output below a heading, or nothing if there are none.
+pub(super) fn log_block(title: &str, lines: &[String]) -> Markup {
+    html! {
+        @if !lines.is_empty() {
+            h3 { (title) }
+            pre.log { @for line in lines { (escape_control(line)) "\n" } }
+        }
+    }
 }
 
 /// Renders a verdict as a symbol and a label, so that it is recognizable without colour.

@@ -8,14 +8,14 @@ use maud::{Markup, html};
 
 use super::blame::render_blame;
 use super::cycle::{is_cycle, render_cycle};
-use super::layout::{badge, command_block, headline, page, render_code_spans};
+use super::layout::{badge, command_block, headline, log_block, page, render_code_spans};
 use super::performance::render_performance;
 use super::table::{Cell, Controls, table};
 use super::viewer::render_viewer;
-use crate::document::VerdictDocument;
-use crate::quote::escape_and_truncate_end;
+use crate::document::{UncaughtError, VerdictDocument};
+use crate::quote::{escape_and_truncate_end, escape_control};
 use crate::render::Style;
-use crate::render::terminal::render_node_state;
+use crate::render::terminal::{render_node_state, trace_excerpt};
 use crate::trace::Trace;
 
 /// Renders the HTML report of a run. A failed run opens at its evidence, and a passing one at its
@@ -38,7 +38,7 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
 
     let header = html! {
         header.compact {
-            (headline(&about, run.verdict, &run.summary))
+            (headline(&about, run.verdict, &run.headline()))
             div.actions {
                 (command_block(&run.replay))
                 nav aria-label="Sections" {
@@ -55,6 +55,7 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
 
     let details = html! {
         div.text {
+            @if let Some(error) = &run.evidence.uncaught { (uncaught_notice(error)) }
             @if !state.is_empty() {
                 section #state { h2 { "Node state" } pre tabindex="0" { (state) } }
             }
@@ -79,6 +80,14 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
         &format!("{}: {}, {seed}", run.verdict.label(), run.workload),
         &body,
     )
+}
+
+/// Renders an uncaught error with its stack trace.
+pub(super) fn uncaught_notice(error: &UncaughtError) -> Markup {
+    html! {
+        p.notice { "Warning: " (escape_control(&error.to_string())) }
+        (log_block("Stack trace", &trace_excerpt(error)))
+    }
 }
 
 /// Draws the first anomaly that is a dependency cycle.

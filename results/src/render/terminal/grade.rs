@@ -4,7 +4,7 @@ use checker::Verdict;
 use checker::formatting::pluralize;
 
 use super::grid::{Cell, Grid};
-use super::nodes::last_lines;
+use super::nodes::{last_lines, render_uncaught, render_uncaught_warning};
 use super::run::{failure_report, render_cause, render_footer, render_sandbox, sandbox_warning};
 use super::stuck::{SHORT, render_node_state};
 use super::style::{Style, Tone};
@@ -44,6 +44,7 @@ pub fn grade_report(grade: &GradeDocument, style: Style) -> String {
         parts.push(text + "\n");
     }
 
+    parts.push(render_warnings(grade, style));
     parts.push(render_programs(grade, style));
     parts.push(render_score_table(grade, &causes, style));
     join_sections(parts)
@@ -62,6 +63,7 @@ pub fn full_grade_report(grade: &GradeDocument, style: Style) -> String {
         .filter(|item| item.verdict != Verdict::Valid);
     parts.extend(failed.map(|item| render_failed_item(item, style)));
     parts.push(render_replay_command(grade, style));
+    parts.push(render_warnings(grade, style));
     parts.push(render_programs(grade, style));
     parts.push(render_score_table(grade, &[], style));
     join_sections(parts)
@@ -188,6 +190,7 @@ pub(in crate::render) fn item_details(item: &ItemResult, style: Style) -> String
         .and_then(|run| run.stats.links.as_ref()?.describe_unreceived())
         .map(|line| format_paragraph(&line, 0, style.columns()));
     join_sections(vec![
+        render_uncaught(item.uncaught.as_ref(), style),
         render_transcript_diff(item, style),
         cause.unwrap_or_default(),
         unreceived.unwrap_or_default(),
@@ -244,6 +247,18 @@ pub(in crate::render) fn stderr_title(item: &ItemResult) -> &'static str {
     }
 }
 
+fn render_warnings(grade: &GradeDocument, style: Style) -> String {
+    let errors = grade
+        .uncaught_warnings()
+        .into_iter()
+        .take(MAX_DETAILED_CAUSES);
+    join_sections(
+        errors
+            .map(|error| render_uncaught_warning(error, style))
+            .collect(),
+    )
+}
+
 fn render_replay_command(grade: &GradeDocument, style: Style) -> String {
     if grade.replay.is_empty() {
         return String::new();
@@ -287,7 +302,7 @@ fn render_programs(grade: &GradeDocument, style: Style) -> String {
 fn render_score_table(grade: &GradeDocument, causes: &[ItemGroup<'_>], style: Style) -> String {
     let head = ["item", "result", "points", "time", "note"];
     let mut grid = Grid::new(&head).align_right(2).align_right(3);
-    if !causes.is_empty() {
+    if !causes.is_empty() || !grade.uncaught_warnings().is_empty() {
         grid = grid.truncate_rows();
     }
 
@@ -363,6 +378,7 @@ fn render_failed_item(item: &ItemResult, style: Style) -> String {
     let run = item.failed_run();
     let mut parts = vec![
         render_item_header(item, run, style),
+        render_uncaught(item.uncaught.as_ref(), style),
         render_transcript_diff(item, style),
     ];
     if let Some(run) = run {

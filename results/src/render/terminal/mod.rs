@@ -30,6 +30,7 @@ pub(super) use grade::{cause_number, group_by_cause, item_details, stderr_title}
 pub use grade::{full_grade_report, grade_report};
 pub use list::render_list;
 pub use multi_run::multi_run_report;
+pub(super) use nodes::{last_lines, trace_excerpt};
 pub(super) use run::failure_report;
 pub use run::{full_run_report, run_report};
 pub(super) use stuck::render_node_state;

@@ -8,7 +8,7 @@ use workloads::event::TestStatus;
 
 use super::style::{Style, Tone};
 use super::text::{format_paragraph, indent_lines, wrap};
-use crate::document::{NodeReport, StderrExcerpt, VerdictDocument};
+use crate::document::{NodeReport, StderrExcerpt, UncaughtError, VerdictDocument};
 use crate::quote::is_message_log;
 
 /// The maximum number of node groups shown. Nodes with identical stderr and exit status form one
@@ -42,6 +42,9 @@ pub(super) fn render_relevant_stderr(run: &VerdictDocument, style: Style) -> Str
 
     let groups = group_nodes(run);
     let mut relevant_group = groups.iter().find(|group| group[0].exit.is_some());
+    if relevant_group.is_none() && run.evidence.uncaught.is_some() {
+        return String::new();
+    }
     if relevant_group.is_none() && !has_time {
         relevant_group = groups.iter().find(|group| has_log(group[0]));
     }
@@ -56,6 +59,32 @@ pub(super) fn render_relevant_stderr(run: &VerdictDocument, style: Style) -> Str
     } else {
         String::new()
     }
+}
+
+/// Renders the stack trace of an uncaught error, if there is one.
+pub(super) fn render_uncaught(error: Option<&UncaughtError>, style: Style) -> String {
+    error.map_or_else(String::new, |error| {
+        render_log_lines(&trace_excerpt(error), false, style)
+    })
+}
+
+/// Renders an uncaught error that has caused no failure.
+pub(super) fn render_uncaught_warning(error: &UncaughtError, style: Style) -> String {
+    format_paragraph(&format!("Warning: {error}"), 0, style.columns())
+        + &render_uncaught(Some(error), style)
+}
+
+/// Returns the end of a trace at which the error is, because the innermost frames are there too.
+pub(in crate::render) fn trace_excerpt(error: &UncaughtError) -> Vec<String> {
+    let is_error_last = error
+        .trace
+        .iter()
+        .any(|line| line.starts_with("Traceback "));
+    let mut lines = error.trace.clone();
+    if !is_error_last {
+        lines.truncate(MAX_LINES);
+    }
+    last_lines(&lines, MAX_LINES).collect()
 }
 
 /// Renders the last stderr lines of the nodes that exited unexpectedly or are named in an anomaly.
@@ -153,7 +182,7 @@ fn render_log_lines(lines: &[String], is_running: bool, style: Style) -> String 
 
 /// Returns the last `max` lines of stderr. Omits stack frames of the language runtime and shortens
 /// absolute paths to file names.
-pub(super) fn last_lines(stderr: &[String], max: usize) -> impl Iterator<Item = String> {
+pub(in crate::render) fn last_lines(stderr: &[String], max: usize) -> impl Iterator<Item = String> {
     const RUNTIME_MARKERS: [&str; 4] = ["(node:", "at node:", "at java.base/", "Node.js v"];
 
     let mut lines: Vec<&String> = stderr

@@ -5,7 +5,9 @@ use checker::report::{Anomaly, AnomalyKind, CheckResult};
 
 use super::anomaly::{render_evidence, render_first_anomaly};
 use super::grid::{Cell, Grid};
-use super::nodes::{render_relevant_stderr, render_stderr_tails};
+use super::nodes::{
+    render_relevant_stderr, render_stderr_tails, render_uncaught, render_uncaught_warning,
+};
 use super::stats::{render_stats, stats_line};
 use super::stuck::{SHORT, render_node_state};
 use super::style::{Style, Tone};
@@ -127,7 +129,7 @@ pub(in crate::render) fn failure_report(run: &VerdictDocument, style: Style) -> 
 }
 
 fn render_headline(run: &VerdictDocument, style: Style) -> String {
-    let mut text = verdict_paragraph(run.verdict, &run.summary, style);
+    let mut text = verdict_paragraph(run.verdict, &run.headline(), style);
     if !run.is_complete() {
         let stopped = "The run was stopped early. This result covers only the events recorded up \
             to that point.";
@@ -137,7 +139,12 @@ fn render_headline(run: &VerdictDocument, style: Style) -> String {
         let error = format!("Harness error: {error}");
         text += &format_paragraph(&error, 0, style.columns());
     }
-    text
+
+    let uncaught = match run.evidence.uncaught.as_ref() {
+        Some(error) if run.verdict == Verdict::Valid => render_uncaught_warning(error, style),
+        error => render_uncaught(error, style),
+    };
+    join_sections(vec![text, uncaught])
 }
 
 /// Renders one row per check. The row of the `explained` check says "see above" instead of
