@@ -51,6 +51,28 @@ pub fn truncate(text: &str, max_chars: usize) -> String {
     }
 }
 
+/// Replaces the middle of each long, quoted value in `text` with its length. A string with spaces
+/// stays whole, because it is probably an error message.
+#[must_use]
+pub fn shorten_values(text: &str) -> String {
+    const MAX_CHARS: usize = 80;
+    const KEPT_CHARS: usize = 12;
+
+    let mut pieces: Vec<String> = text.split('"').map(str::to_owned).collect();
+    let last = pieces.len() - 1;
+    // The text may have been truncated, so counting the quotes would not find the strings.
+    for piece in pieces.iter_mut().take(last).skip(1) {
+        let count = piece.chars().count();
+        let is_between_strings = piece.starts_with([':', ',', ']', '}']);
+        if count > MAX_CHARS && !is_between_strings && !piece.contains(' ') {
+            let head: String = piece.chars().take(KEPT_CHARS).collect();
+            let tail: String = piece.chars().skip(count - KEPT_CHARS).collect();
+            *piece = format!("{head}[{} more]{tail}", count - 2 * KEPT_CHARS);
+        }
+    }
+    pieces.join("\"")
+}
+
 /// Formats a time in seconds, rounded down to milliseconds: "1.250 s".
 #[must_use]
 pub fn format_seconds(time_ns: u64) -> String {
@@ -91,6 +113,21 @@ mod tests {
         let list = |count: u8| format_truncated_list((0..count).map(|n| n.to_string()), 2);
         assert_eq!(list(2), "0 and 1");
         assert_eq!(list(5), "0, 1 and 3 more");
+    }
+
+    #[test]
+    fn only_long_values_are_shortened() {
+        let text = format!("read \"a{}z\" twice", "é".repeat(98));
+        assert_eq!(
+            shorten_values(&text),
+            "read \"aééééééééééé[76 more]éééééééééééz\" twice"
+        );
+
+        let list = format!("{{\"a\":[{}0],\"b\":1}}", "0,".repeat(99));
+        let message = format!("\"{}\"", "no such key ".repeat(9));
+        for text in [list, message, "/dir".repeat(99), shorten_values(&text)] {
+            assert_eq!(shorten_values(&text), text);
+        }
     }
 
     #[test]

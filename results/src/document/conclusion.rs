@@ -1,6 +1,7 @@
 //! Derives the verdict of a run. See `docs/decisions/facts-decide-a-verdict.md`.
 
 use checker::Verdict;
+use checker::formatting::shorten_values;
 use checker::report::{AnomalyCategory, AnomalyKind, CheckCategory, CheckResult};
 
 use super::{Circumstances, StopReason, VerdictDocument};
@@ -26,6 +27,7 @@ pub struct Conclusion {
 #[must_use]
 pub fn conclude(mut checks: Vec<CheckResult>, circumstances: &Circumstances) -> Conclusion {
     for check in &mut checks {
+        shorten_explanations(check);
         if check.verdict() == Verdict::Invalid
             && let Some(excuse) = find_excuse(check, circumstances)
         {
@@ -54,6 +56,17 @@ pub fn conclude(mut checks: Vec<CheckResult>, circumstances: &Circumstances) -> 
         verdict,
         summary,
         checks,
+    }
+}
+
+/// Shortens long values here, so that no workload has to.
+fn shorten_explanations(check: &mut CheckResult) {
+    check.summary = shorten_values(&check.summary);
+    for anomaly in &mut check.anomalies {
+        anomaly.summary = shorten_values(&anomaly.summary);
+        for step in &mut anomaly.steps {
+            step.text = shorten_values(&step.text);
+        }
     }
 }
 

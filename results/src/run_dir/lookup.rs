@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use checker::formatting::shorten_values;
 use checker::history::{HistoryLine, OpError};
 use checker::report::{Anomaly, AnomalyKind, CheckResult};
 use checker::{EventKind, Verdict};
@@ -191,7 +192,11 @@ fn to_evidence_completion(line: &HistoryLine) -> EvidenceCompletion {
 }
 
 fn format_value(value: &Value) -> String {
-    escape_and_truncate_middle(&value.to_string(), MAX_EXCERPT_CHARS)
+    excerpt(&value.to_string())
+}
+
+fn excerpt(text: &str) -> String {
+    escape_and_truncate_middle(&shorten_values(text), MAX_EXCERPT_CHARS)
 }
 
 fn format_error(error: &OpError) -> String {
@@ -203,7 +208,7 @@ fn format_error(error: &OpError) -> String {
     if !message.is_empty() {
         text += &format!(": {message}");
     }
-    escape_and_truncate_middle(&text, MAX_EXCERPT_CHARS)
+    excerpt(&text)
 }
 
 fn collect_messages(
@@ -237,7 +242,7 @@ fn add_message_event(messages: &mut BTreeMap<u64, EvidenceMessage>, event: &Mess
         id: event.id,
         src: event.src.to_string(),
         dest: event.dest.to_string(),
-        body: escape_and_truncate_middle(event.body.get(), MAX_EXCERPT_CHARS),
+        body: excerpt(event.body.get()),
         steps: Vec::new(),
     });
     message.steps.push(EvidenceEvent {
