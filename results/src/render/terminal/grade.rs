@@ -5,7 +5,10 @@ use checker::formatting::pluralize;
 
 use super::grid::{Cell, Grid};
 use super::nodes::{last_lines, render_uncaught, render_uncaught_warning};
-use super::run::{failure_report, render_cause, render_footer, render_sandbox, sandbox_warning};
+use super::run::{
+    failure_report, render_cause, render_footer, render_full_footer, render_sandbox,
+    sandbox_warning,
+};
 use super::stuck::{SHORT, render_node_state};
 use super::style::{Style, Tone};
 use super::text::{
@@ -36,10 +39,14 @@ pub fn grade_report(grade: &GradeDocument, style: Style) -> String {
     }
 
     if !causes.is_empty() {
-        let mut text = render_replay_command(grade, style);
+        // A failed run has its own command.
+        let mut text = String::new();
+        if causes.iter().any(|cause| cause[0].failed_run().is_none()) {
+            text = render_replay_command(grade, style);
+        }
         text += &style.paint(
             Tone::Faint,
-            "Use --verbose to see the details of every failed item.",
+            "Use --verbose to see every failed item, and more ways to debug it.",
         );
         parts.push(text + "\n");
     }
@@ -383,7 +390,7 @@ fn render_failed_item(item: &ItemResult, style: Style) -> String {
     ];
     if let Some(run) = run {
         parts.push(failure_report(run, style));
-        parts.push(render_footer(run, style));
+        parts.push(render_full_footer(run, style));
     }
     join_sections(parts)
 }

@@ -1,7 +1,7 @@
 //! Renders the terminal report for a single run.
 
 use checker::Verdict;
-use checker::report::{Anomaly, AnomalyKind, CheckResult};
+use checker::report::{AnomalyKind, CheckResult};
 
 use super::anomaly::{render_evidence, render_first_anomaly};
 use super::grid::{Cell, Grid};
@@ -94,7 +94,7 @@ pub fn full_run_report(run: &VerdictDocument, style: Style) -> String {
         render_stderr_tails(run, style),
         checks_table(run.checks.iter(), primary, style),
         details,
-        render_footer(run, style),
+        render_full_footer(run, style),
     ]);
     join_sections(parts)
 }
@@ -221,28 +221,24 @@ pub(super) fn render_sandbox(confinement: &SandboxInfo, style: Style) -> String 
     format_paragraph(&format!("Sandbox: {confinement}"), 0, style.columns())
 }
 
-/// Renders the run directory and the follow-up commands. The lines are not wrapped, so that they
-/// can be copied.
+/// Renders at most two next steps. The lines are not wrapped, so that they can be copied.
 pub(super) fn render_footer(run: &VerdictDocument, style: Style) -> String {
-    let anomaly = run.primary_anomaly();
-
-    let mut text = footer_line("Run:", &run.run_dir, style);
-    if let Some(anomaly) = anomaly {
-        let command = format!("splitbrain explain {}", anomaly.kind);
-        text += &footer_line("Explain:", &command, style);
-    }
-    text += &footer_line("Replay:", &run.replay, style);
-    text + &render_next_steps(run, anomaly, style)
+    let first_line = match log_command(run) {
+        Some(command) => footer_line("Log:", &command, style),
+        None => footer_line("Run:", &run.run_dir, style),
+    };
+    first_line + &footer_line("Replay:", &run.replay, style)
 }
 
-/// Renders the commands that can help with a failure.
-fn render_next_steps(run: &VerdictDocument, anomaly: Option<&Anomaly>, style: Style) -> String {
-    use AnomalyKind::{BuildFailed, EndlessLoop, NoProgram, StartFailed};
-
-    let kind = anomaly.map(|anomaly| anomaly.kind);
-    let never_started = matches!(kind, Some(NoProgram | BuildFailed | StartFailed));
-    if run.verdict != Verdict::Invalid || run.run_dir.is_empty() || never_started {
-        return String::new();
+/// Renders every command that can help with a failure.
+pub(super) fn render_full_footer(run: &VerdictDocument, style: Style) -> String {
+    let kind = run.primary_anomaly().map(|anomaly| anomaly.kind);
+    let mut text = render_footer(run, style);
+    if let Some(kind) = kind {
+        text += &footer_line("Explain:", &format!("splitbrain explain {kind}"), style);
+    }
+    if log_command(run).is_none() {
+        return text;
     }
 
     let stats = &run.stats;
@@ -250,18 +246,10 @@ fn render_next_steps(run: &VerdictDocument, anomaly: Option<&Anomaly>, style: St
     let is_cluster = stats.links.is_some();
     // A program that never works fails in every run, and each endless loop takes seconds.
     let has_worked = stats.ops.ok > 0 || stats.messages.per_op > 0.0 || is_cluster;
-    let can_search = has_worked && kind != Some(EndlessLoop);
+    let can_search = has_worked && kind != Some(AnomalyKind::EndlessLoop);
     let can_shrink = can_search && (!is_cluster || is_virtual) && !run.run_dir.ends_with("-shrunk");
 
     let dir = shell_quote(&run.run_dir);
-    let mut log_command = format!("splitbrain log {dir}");
-    if let Some(anomaly) = anomaly
-        && let Some(last_op) = anomaly.ops.iter().max()
-    {
-        log_command += &format!(" --op {}", last_op + 1);
-    }
-
-    let mut text = footer_line("Log:", &log_command, style);
     if is_virtual {
         text += &footer_line("Debug:", &format!("splitbrain debug {dir}"), style);
     }
@@ -272,4 +260,22 @@ fn render_next_steps(run: &VerdictDocument, anomaly: Option<&Anomaly>, style: St
         text += &footer_line("Blame:", &format!("splitbrain blame {dir}"), style);
     }
     text
+}
+
+/// Returns the command that shows what led to a violation, unless the program never started.
+fn log_command(run: &VerdictDocument) -> Option<String> {
+    use AnomalyKind::{BuildFailed, NoProgram, StartFailed};
+
+    let anomaly = run.primary_anomaly();
+    let kind = anomaly.map(|anomaly| anomaly.kind);
+    let never_started = matches!(kind, Some(NoProgram | BuildFailed | StartFailed));
+    if run.verdict != Verdict::Invalid || run.run_dir.is_empty() || never_started {
+        return None;
+    }
+
+    let mut command = format!("splitbrain log {}", shell_quote(&run.run_dir));
+    if let Some(last_op) = anomaly.and_then(|anomaly| anomaly.ops.iter().max()) {
+        command += &format!(" --op {}", last_op + 1);
+    }
+    Some(command)
 }
