@@ -54,7 +54,7 @@ pub enum ErrorCause {
     /// The response was not HTTP.
     NotHttp,
     /// An HTTP response did not show success. The error's text is the start of its body.
-    /// `unmatched` has the path and the pattern of each field that a 2xx response lacked.
+    /// `unmatched` has the path and the expected value of each field that a 2xx response lacked.
     HttpResponse { unmatched: Vec<(String, String)> },
 }
 
@@ -166,8 +166,8 @@ impl OpError {
             parts.push(format!("`{}`", body_words.join(" ")));
         }
 
-        for (path, pattern) in unmatched {
-            parts.push(format!("without {pattern} in `{path}`"));
+        for (path, expected) in unmatched {
+            parts.push(format!("without {expected} in `{path}`"));
         }
         parts.join(" ")
     }

@@ -176,7 +176,7 @@ impl Exchange {
                     .compare(&response, bindings)
                     .into_iter()
                     .filter(|field| !field.is_match)
-                    .map(|field| (field.path, field.pattern))
+                    .map(|field| (field.path, field.expected))
                     .collect();
                 error.cause = Some(ErrorCause::HttpResponse { unmatched });
                 error.name = ErrorName::MalformedAnswer;

@@ -114,8 +114,7 @@ impl OpDef {
                 None => Expected::Field(field.path),
                 Some(_) => Expected::FieldPattern {
                     field: field.path,
-                    pattern: field.pattern,
-                    bound: field.bound,
+                    expected: field.expected,
                 },
             },
             _ => Expected::AnyPattern(

@@ -2,18 +2,15 @@
 
 use checker::Verdict;
 use serde::Serialize;
-use serde_json::Value;
 
 use super::assign::{Candidates, assign_lines};
+use super::dialogue::message_type;
 use super::difference::{Difference, differences};
-use super::expected::{ActualLine, ExpectedLine, message_body};
+use super::expected::{ActualLine, ExpectedLine};
 use super::nearest::find_nearest;
-use super::variables::{SearchLimitExceeded, greedy_bindings, is_response_to, search_bindings};
+use super::variables::{SearchLimitExceeded, greedy_bindings, search_bindings};
 use super::{Case, CountedLine, duplicates};
 use crate::syntax::pattern::{FieldComparison, OwnedBindings};
-
-/// Maximum number of requests that are shown before a wrong response.
-const MAX_REQUESTS: usize = 6;
 
 /// Maximum number of characters of a line that a message quotes.
 const MAX_QUOTED_CHARS: usize = 120;
@@ -34,7 +31,8 @@ pub struct TranscriptResult {
     pub missing: Vec<MissingLine>,
     /// Whether all required output has appeared, so that more output cannot improve the verdict.
     pub is_complete: bool,
-    /// The last requests after `init`, up to the one whose response is missing first.
+    /// The last requests after `init`, up to the one whose response is missing first, each
+    /// followed by its response.
     #[serde(skip)]
     pub requests: Vec<String>,
 }
@@ -58,7 +56,7 @@ impl TranscriptResult {
 pub struct MissingLine {
     /// The 1-based position among the expected lines.
     pub line: usize,
-    /// The line as written in the suite.
+    /// The line in words or plain JSON.
     pub expected: String,
     /// The most similar unassigned output line, if there is one.
     pub nearest: Option<NearestLine>,
@@ -110,75 +108,37 @@ impl Case {
             }
         }
 
+        let requests = match missing.first() {
+            Some(first) => self.requests_until(&self.expected[first.line - 1], &bindings),
+            None => Vec::new(),
+        };
+        let summary = self.summarize(
+            &missing,
+            requests.last().and_then(message_type),
+            lines.len(),
+        );
         let (verdict, summary) = if is_undecided {
             let note = "too many lines match this transcript's variables to try every combination";
             (Verdict::Unknown, note.to_owned())
         } else if !errors.is_empty() || !missing.is_empty() {
-            (Verdict::Invalid, self.summarize(&missing, lines.len()))
+            (Verdict::Invalid, summary)
         } else if let Some(mistake) = self.describe_mistaken_count(lines) {
             (Verdict::Unknown, mistake)
         } else {
-            (Verdict::Valid, self.summarize(&missing, lines.len()))
+            (Verdict::Valid, summary)
         };
         let mut notes = vec![summary];
         notes.extend(errors);
         notes.retain(|note| !note.is_empty());
 
-        let requests = match missing.first() {
-            Some(first) => self.requests_until(first, &bindings),
-            None => Vec::new(),
-        };
         TranscriptResult {
             verdict,
             weak: self.weak_check_warning().is_some(),
             note: notes.join("; "),
             matched: self.expected.len() - missing.len(),
-            requests,
+            requests: self.describe_dialogue(&requests, lines),
             missing,
             is_complete: is_complete || is_undecided,
-        }
-    }
-
-    /// Describes the last requests, up to the one that `missing` responds to.
-    fn requests_until(&self, missing: &MissingLine, bindings: &OwnedBindings) -> Vec<String> {
-        let Some(response) = self.expected[missing.line - 1].json() else {
-            return Vec::new();
-        };
-
-        let mut requests: Vec<Value> = Vec::new();
-        for line in &self.input {
-            if let Some(template) = self.scope.template(line) {
-                requests.push(template.to_example(bindings));
-            } else if let Ok(request) = line.parse() {
-                requests.push(request);
-            }
-        }
-
-        let Some(last) = requests
-            .iter()
-            .position(|request| is_response_to(response, request))
-        else {
-            return Vec::new();
-        };
-        let first = (last + 1).saturating_sub(MAX_REQUESTS);
-        requests[first..=last]
-            .iter()
-            .filter_map(|request| self.describe_request(request))
-            .collect()
-    }
-
-    /// Formats a request as its type and its other fields. Returns `None` for `init`.
-    fn describe_request(&self, request: &Value) -> Option<String> {
-        let mut body = message_body(request).clone();
-        let type_field = body.as_object_mut()?.remove("type")?;
-        let kind = type_field.as_str()?;
-        if kind == "init" {
-            return None;
-        }
-
-        match request["dest"].as_str() {
-            Some(receiver) if self.nodes.len() > 1 => Some(format!("{receiver}: {kind} {body}")),
-            _ => Some(format!("{kind} {body}")),
         }
     }
 
@@ -237,7 +197,7 @@ impl Case {
             }
             missing.push(MissingLine {
                 line: index + 1,
-                expected: expected.text.clone(),
+                expected: expected.describe(bindings),
                 nearest,
                 differences: differences(&fields),
                 fields,
@@ -246,7 +206,12 @@ impl Case {
         missing
     }
 
-    fn summarize(&self, missing: &[MissingLine], output_line_count: usize) -> String {
+    fn summarize(
+        &self,
+        missing: &[MissingLine],
+        request: Option<&str>,
+        output_line_count: usize,
+    ) -> String {
         let Some((first, others)) = missing.split_first() else {
             return self.weak_check_warning().unwrap_or_default();
         };
@@ -260,26 +225,25 @@ impl Case {
             .iter()
             .find(|difference| difference.path.ends_with("type"))
             .or(first.differences.first());
-        let label = format!("expected line {} of {}", first.line, self.expected.len());
+        let subject = request.map_or("output".to_owned(), |kind| format!("response to {kind}"));
         let summary = match (&first.nearest, main_difference) {
-            (None, _) => format!("{label} is missing"),
-            (Some(_), Some(difference)) => format!("{label}, {difference}"),
-            (Some(nearest), None) => {
-                format!("{label} appeared out of order, at line {}", nearest.line)
-            }
+            (None, _) if request.is_some() => format!("No {subject}"),
+            (None, _) => format!("Missing output: expected {}", first.expected),
+            (Some(_), Some(difference)) => format!("Wrong {subject}: {difference}"),
+            (Some(nearest), None) => format!("Line {} of stdout is out of order", nearest.line),
         };
 
         if others.is_empty() {
             summary
         } else {
-            format!("{summary} ({} more missing)", others.len())
+            format!("{summary} ({} more wrong or missing)", others.len())
         }
     }
 }
 
 /// Describes a number of `matches` that is out of range. They are indices into `lines`.
 fn describe_wrong_count(counted: &CountedLine, matches: &[usize], lines: &[ActualLine]) -> String {
-    let pattern = &counted.line.text;
+    let pattern = counted.line.describe(&OwnedBindings::default());
     let (min, max) = counted.times.clone().into_inner();
     if max == 0 {
         let first = matches[0];

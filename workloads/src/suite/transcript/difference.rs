@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use checker::formatting::shorten_values;
 use serde::Serialize;
 
 use crate::syntax::pattern::FieldComparison;
@@ -11,23 +12,26 @@ use crate::syntax::pattern::FieldComparison;
 pub struct Difference {
     /// The dotted path of the field, such as `body.value`. Empty for the whole line.
     pub path: String,
-    /// The expected value, as JSON.
+    /// The expected value, in words or plain JSON.
     pub expected: String,
     /// The actual value as JSON, or `None` if the field is missing.
     pub got: Option<String>,
+    /// The missing and unexpected elements of a list, such as `lacks 3`.
+    pub list_difference: Option<String>,
 }
 
 impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let path = if self.path.is_empty() {
-            "the line"
-        } else {
-            &self.path
+        let field = match self.path.trim_start_matches("body.") {
+            "" => "the line".to_owned(),
+            path => format!("`{path}`"),
         };
-        match &self.got {
-            Some(got) => write!(f, "{path}: expected {}, got {got}", self.expected),
-            None => write!(f, "{path}: expected {}, but it is missing", self.expected),
-        }
+        let text = match (&self.list_difference, &self.got) {
+            (Some(difference), _) => format!("{field} {difference}"),
+            (None, Some(got)) => format!("{field} is {got}, expected {}", self.expected),
+            (None, None) => format!("{field} is missing, expected {}", self.expected),
+        };
+        f.write_str(&shorten_values(&text))
     }
 }
 
@@ -38,7 +42,8 @@ pub(super) fn differences(fields: &[FieldComparison]) -> Vec<Difference> {
         .filter(|field| !field.is_match)
         .map(|field| Difference {
             path: field.path.clone(),
-            expected: field.expected(),
+            expected: field.expected.clone(),
+            list_difference: field.list_difference.clone(),
             got: field.actual.clone(),
         })
         .collect()

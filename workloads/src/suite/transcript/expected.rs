@@ -247,6 +247,15 @@ impl ExpectedLine {
         solutions
     }
 
+    /// Describes the matching lines in words or plain JSON.
+    pub(super) fn describe(&self, bindings: &OwnedBindings) -> String {
+        match &self.matcher {
+            LineMatcher::Json(json) => json.lenient.describe(bindings),
+            LineMatcher::Text => self.text.clone(),
+            LineMatcher::Regex(_) => format!("text that matches {}", self.text),
+        }
+    }
+
     /// Compares the lines field by field, or as a whole if either is not JSON.
     pub(super) fn compare(
         &self,
@@ -258,8 +267,8 @@ impl ExpectedLine {
             Some((pattern, json)) => pattern.compare(json, bindings),
             None => vec![FieldComparison {
                 path: String::new(),
-                pattern: self.text.clone(),
-                bound: Vec::new(),
+                expected: self.describe(bindings),
+                list_difference: None,
                 actual: Some(actual.text.clone()),
                 is_match: self.matches(actual, strict, bindings),
             }],

@@ -6,6 +6,7 @@
 
 mod assign;
 mod check;
+mod dialogue;
 mod difference;
 mod duplicates;
 mod expected;

@@ -1,6 +1,6 @@
 //! Renders a missing line next to the nearest actual line, for a terminal.
 
-use checker::formatting::truncate;
+use checker::formatting::{shorten_values, truncate};
 use textwrap::core::Word;
 use textwrap::{Options, WordSeparator, WordSplitter};
 
@@ -18,22 +18,23 @@ struct Row {
     actual: String,
 }
 
-/// Renders each missing line next to the nearest actual line, field by field. Fields that differ
-/// are marked with `!`. The returned lines are at most `width` columns wide, where a `width` below
-/// 40 counts as 40. The requests that led to the first missing line come first.
+/// Renders the first missing line next to the nearest actual line, field by field, after the
+/// requests that led to it. Fields that differ are marked with `!`. The returned lines are at most
+/// `width` columns wide, where a `width` below 40 counts as 40.
 #[must_use]
 pub fn render_side_by_side(result: &TranscriptResult, width: usize) -> Vec<String> {
     let width = width.max(MIN_WIDTH);
     let mut lines = Vec::new();
 
     if !result.requests.is_empty() {
-        lines.push("last requests:".to_owned());
+        lines.push("Last requests and responses:".to_owned());
     }
     for request in &result.requests {
         lines.extend(wrap_indented(request, width));
     }
 
-    for missing in &result.missing {
+    // The later ones are usually its consequences.
+    if let Some(missing) = result.missing.first() {
         if !lines.is_empty() {
             lines.push(String::new());
         }
@@ -43,17 +44,16 @@ pub fn render_side_by_side(result: &TranscriptResult, width: usize) -> Vec<Strin
 }
 
 fn render_missing_line(missing: &MissingLine, width: usize) -> Vec<String> {
-    let label = format!("expected line {}", missing.line);
     let Some(nearest) = &missing.nearest else {
-        let mut lines = vec![format!("{label} (no similar line in the output):")];
+        let mut lines = vec!["Expected, but not in the output:".to_owned()];
         lines.extend(wrap_indented(&missing.expected, width));
         return lines;
     };
 
     let header = Row {
         path: String::new(),
-        expected: label,
-        actual: format!("line {} of stdout", nearest.line),
+        expected: "expected".to_owned(),
+        actual: format!("actual (line {} of stdout)", nearest.line),
     };
     let mut rows = vec![header];
     rows.extend(missing.fields.iter().map(field_row));
@@ -62,8 +62,11 @@ fn render_missing_line(missing: &MissingLine, width: usize) -> Vec<String> {
     if missing.differences.is_empty() {
         lines.push("  the line matches, but is out of order".to_owned());
     }
-    lines.push("  full line:".to_owned());
-    lines.extend(wrap_indented(&nearest.text, width));
+    // A missing field may be there under another name.
+    if missing.fields.iter().any(|field| field.actual.is_none()) {
+        lines.push("  full line:".to_owned());
+        lines.extend(wrap_indented(&nearest.text, width));
+    }
     lines
 }
 
@@ -72,7 +75,7 @@ fn field_row(field: &FieldComparison) -> Row {
     let mark = if field.is_match { ' ' } else { '!' };
     Row {
         path: format!("{mark} {}", field.path),
-        expected: field.expected(),
+        expected: field.expected.clone(),
         actual: field.actual.as_deref().unwrap_or("(missing)").to_owned(),
     }
 }
@@ -117,7 +120,7 @@ fn wrap_indented(text: &str, width: usize) -> Vec<String> {
 fn wrap(text: &str, width: usize) -> Vec<String> {
     const MAX_CHARS: usize = 1000;
     let mut escaped = String::new();
-    for c in truncate(text, MAX_CHARS).chars() {
+    for c in truncate(&shorten_values(text), MAX_CHARS).chars() {
         if c.is_control() {
             escaped.extend(c.escape_default());
         } else {

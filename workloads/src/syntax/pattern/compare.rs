@@ -10,23 +10,12 @@ use super::syntax::Pattern;
 pub(crate) struct FieldComparison {
     /// The dotted path, such as `body.value`. Empty for the root value.
     pub(crate) path: String,
-    /// The pattern of the field, in the notation of workload files.
-    pub(crate) pattern: String,
-    /// The names and the values of the variables that the pattern depends on.
-    pub(crate) bound: Vec<(String, String)>,
+    /// The matching values, in words or plain JSON.
+    pub(crate) expected: String,
     pub(crate) actual: Option<String>,
     pub(crate) is_match: bool,
-}
-
-impl FieldComparison {
-    /// Describes the pattern with the values of its variables.
-    pub(crate) fn expected(&self) -> String {
-        let mut text = self.pattern.clone();
-        for (name, value) in &self.bound {
-            text.push_str(&format!(" ({name} is {value})"));
-        }
-        text
-    }
+    /// The missing and unexpected elements of a list, such as `lacks 3`.
+    pub(crate) list_difference: Option<String>,
 }
 
 /// A measure of how specific a pattern is. If several patterns match a response, the greatest wins.
@@ -68,24 +57,13 @@ impl Pattern {
             return;
         }
 
-        let pattern = match self {
-            Self::Variable(variable) => variable.source.to_string(),
-            _ => self.to_example(bindings).to_string(),
-        };
-        let mut bound = Vec::new();
-        if let Self::Variable(variable) = self {
-            for name in std::iter::once(variable.name.as_str()).chain(variable.operands()) {
-                if let Some(bound_value) = bindings.get(name) {
-                    bound.push((name.to_owned(), bound_value.to_string()));
-                }
-            }
-        }
-
         let matched = value.and_then(|value| self.first_match(value, bindings));
         results.push(FieldComparison {
             path: path.to_owned(),
-            pattern,
-            bound,
+            expected: self.describe(bindings),
+            list_difference: value
+                .filter(|_| matched.is_none())
+                .and_then(|value| self.describe_list_difference(value, bindings)),
             actual: value.map(Value::to_string),
             is_match: matched.is_some(),
         });

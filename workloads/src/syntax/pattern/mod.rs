@@ -7,10 +7,11 @@
 //!
 //! - `syntax` and `variable` parse patterns, and `raw` reads them from TOML files.
 //! - `fill` uses patterns as templates, and `matching` unifies them with values.
-//! - `compare` matches responses and reports the fields that differ.
+//! - `compare` matches responses and reports the fields that differ, which `describe` words.
 
 mod bindings;
 mod compare;
+mod describe;
 mod error;
 mod fill;
 mod matching;

@@ -31,8 +31,8 @@ pub(crate) struct Variable {
 
 #[derive(Debug, Clone)]
 enum Condition {
-    /// A type predicate, and an example value that satisfies it.
-    Type(fn(&Value) -> bool, Value),
+    /// A type predicate, an example value that satisfies it, and a noun for such values.
+    Type(fn(&Value) -> bool, Value, &'static str),
     Regex(Regex),
     /// The allowed results of comparing the value with the operand.
     Comparison(&'static [Option<Ordering>], Operand),
@@ -136,7 +136,7 @@ impl Variable {
     /// always passes.
     pub(super) fn accepts(&self, value: &Value, bindings: &Bindings<'_>) -> bool {
         self.conditions.iter().all(|condition| match condition {
-            Condition::Type(test, _) => test(value),
+            Condition::Type(test, ..) => test(value),
             Condition::Regex(regex) => value.as_str().is_some_and(|text| regex.is_match(text)),
             Condition::Comparison(orders, operand) => {
                 let operand = match operand {
@@ -148,11 +148,38 @@ impl Variable {
         })
     }
 
+    /// Returns the bound value as JSON, or else the conditions in words.
+    pub(super) fn describe(&self, bindings: &Bindings<'_>) -> String {
+        if let Some(value) = bindings.get(&self.name) {
+            return self.encode(value).to_string();
+        }
+
+        let mut noun = if self.has_conditions() {
+            "a value"
+        } else {
+            "any value"
+        };
+        let mut limits = Vec::new();
+        for condition in &self.conditions {
+            match condition {
+                Condition::Type(_, _, type_noun) => noun = type_noun,
+                Condition::Regex(regex) => return format!("a string that matches /{regex}/"),
+                Condition::Comparison(orders, operand) => {
+                    limits.push(describe_comparison(orders, operand, bindings))
+                }
+            }
+        }
+        if limits.is_empty() {
+            return noun.to_owned();
+        }
+        format!("{noun} that is {}", limits.join(" and "))
+    }
+
     /// Returns a value that satisfies the conditions, if one can be derived from them.
     pub(crate) fn example_value(&self) -> Option<Value> {
         for condition in &self.conditions {
             let candidate = match condition {
-                Condition::Type(_, example) => example,
+                Condition::Type(_, example, _) => example,
                 Condition::Comparison(_, Operand::Number(limit)) => limit,
                 _ => continue,
             };
@@ -161,6 +188,27 @@ impl Variable {
             }
         }
         None
+    }
+}
+
+fn describe_comparison(
+    orders: &[Option<Ordering>],
+    operand: &Operand,
+    bindings: &Bindings<'_>,
+) -> String {
+    let relation = match orders {
+        AT_LEAST => "at least",
+        AT_MOST => "at most",
+        [Some(Greater)] => "greater than",
+        [Some(Less)] => "less than",
+        _ => "not",
+    };
+    match operand {
+        Operand::Number(number) => format!("{relation} {number}"),
+        Operand::Variable(name) => match bindings.get(name) {
+            Some(value) => format!("{relation} {value}"),
+            None => format!("{relation} {name}"),
+        },
     }
 }
 
@@ -203,12 +251,16 @@ fn parse_condition(text: &str) -> Option<Vec<Condition>> {
     }
 
     let condition = match text {
-        "any" => Condition::Type(|_| true, 3.into()),
-        "int" => Condition::Type(|value| json_integer(value).is_some(), 3.into()),
-        "number" => Condition::Type(Value::is_number, 3.into()),
-        "text" => Condition::Type(Value::is_string, "a".into()),
-        "bool" => Condition::Type(Value::is_boolean, true.into()),
-        "list" => Condition::Type(Value::is_array, Value::Array(Vec::new())),
+        "any" => Condition::Type(|_| true, 3.into(), "any value"),
+        "int" => Condition::Type(
+            |value| json_integer(value).is_some(),
+            3.into(),
+            "an integer",
+        ),
+        "number" => Condition::Type(Value::is_number, 3.into(), "a number"),
+        "text" => Condition::Type(Value::is_string, "a".into(), "a string"),
+        "bool" => Condition::Type(Value::is_boolean, true.into(), "true or false"),
+        "list" => Condition::Type(Value::is_array, Value::Array(Vec::new()), "a list"),
         _ => parse_comparison(text)?,
     };
     Some(vec![condition])
