@@ -148,6 +148,20 @@ pub(crate) struct SuiteSelection {
     pub(crate) strictness: Strictness,
 }
 
+impl SuiteSelection {
+    /// Formats the flags that can change a verdict, with a leading space.
+    fn flags(&self, target: &GradeTarget) -> String {
+        let mode = if target.clock == ClockMode::Real {
+            ExecutionMode::RealTime
+        } else if target.verify {
+            ExecutionMode::Verified
+        } else {
+            ExecutionMode::Default
+        };
+        self.strictness.to_flags() + mode.flag()
+    }
+}
+
 impl SuiteSource for SuiteSelection {
     fn name(&self) -> &str {
         &self.name
@@ -168,22 +182,24 @@ impl SuiteSource for SuiteSelection {
         Ok(request)
     }
 
+    fn portable_args(&self, target: &GradeTarget) -> Vec<String> {
+        let file_name = self.name.rsplit('/').next().unwrap_or_default();
+        let seed = results::seed::display(&target.seed);
+        let flags = format!("--dir . --seed {seed}{}", self.flags(target));
+
+        let mut args = vec![file_name.to_owned()];
+        args.extend(shlex::split(&flags).expect("the flags are quoted"));
+        args
+    }
+
     fn command(&self, target: &GradeTarget, settings: &Settings) -> String {
-        let mode = if target.clock == ClockMode::Real {
-            ExecutionMode::RealTime
-        } else if target.verify {
-            ExecutionMode::Verified
-        } else {
-            ExecutionMode::Default
-        };
-        let flags = self.strictness.to_flags() + mode.flag();
         grade_command(
             target.program.as_ref(),
             target.dir.as_deref(),
             target.seed,
             &self.name,
             &self.items,
-            &flags,
+            &self.flags(target),
             settings,
         )
     }

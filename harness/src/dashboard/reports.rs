@@ -146,7 +146,7 @@ fn related_pages(root: &Path, outcome: &CommandOutcome, is_staff: bool) -> Vec<(
             let history_url = DashboardQuery::history_url(&campaign.name);
             vec![runs, link("History", &history_url)]
         }
-        ResultDocument::Grade(grade) if grade.has_hidden_items() => {
+        ResultDocument::Grade(grade) if grade.has_staff_page() => {
             if is_staff {
                 vec![runs, link("Student view", REPORT_FILE)]
             } else {

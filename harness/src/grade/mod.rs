@@ -367,7 +367,10 @@ impl<'a> Grader<'a> {
         let mut observer = NestedObserver(self.observer);
         let document = Box::pin(grade(&request, &mut observer, self.stop, self.settings)).await;
         self.interrupted = document.interrupted;
-        points::score_sub_suite(item, &document)
+        ItemResult {
+            rules: request.suite.notes.unwrap_or_default(),
+            ..points::score_sub_suite(item, &document)
+        }
     }
 
     fn record_result(&mut self, index: usize, mut result: ItemResult) {

@@ -40,6 +40,10 @@ pub(crate) trait SuiteSource: Clone + Serialize + DeserializeOwned {
     /// Returns the command line that grades `target`.
     fn command(&self, target: &GradeTarget, settings: &Settings) -> String;
 
+    /// Returns the arguments of `grade` that apply the suite and the checks of `target` to the
+    /// current folder, on any machine.
+    fn portable_args(&self, target: &GradeTarget) -> Vec<String>;
+
     /// Builds the request for grading `target` against the loaded `suite`. The caller must set its
     /// `dir`. Fails if the target lacks a program or directory that an item needs.
     fn request(

@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{ItemCause, UncaughtError, VerdictDocument};
+use crate::quote::shell_quote;
 
 /// The result of running a suite, as printed by `grade --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -17,6 +18,9 @@ pub struct GradeDocument {
     pub suite: String,
     /// The title of the suite.
     pub title: String,
+    /// The rules that the suite adds to the task.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub rules: String,
     /// The program that was graded, and its arguments.
     pub bin: Vec<String>,
     /// The points earned.
@@ -27,6 +31,10 @@ pub struct GradeDocument {
     pub verdict: Verdict,
     /// The command that repeats this grading.
     pub replay: String,
+    /// For a submission of a class, the arguments of `grade` with which its author gets this result
+    /// in their own folder, starting with the suite. Empty if they are unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub student_args: Option<Vec<String>>,
     /// The sandbox that the programs ran in.
     #[serde(flatten)]
     pub confinement: super::SandboxInfo,
@@ -60,7 +68,9 @@ impl GradeDocument {
             points: items.iter().map(|item| item.points).sum(),
             max_points: items.iter().map(|item| item.max_points).sum(),
             verdict: Verdict::merge(items.iter().map(|item| item.verdict)),
+            rules: String::new(),
             replay: String::new(),
+            student_args: None,
             confinement: super::SandboxInfo::default(),
             interrupted: false,
             inputs_hash: String::new(),
@@ -140,6 +150,23 @@ impl GradeDocument {
         self.items.iter().any(ItemResult::has_hidden_items)
     }
 
+    /// Returns whether the staff has a page of its own, with hidden items or with links to runs.
+    #[must_use]
+    pub fn has_staff_page(&self) -> bool {
+        self.student_args.is_some() || self.has_hidden_items()
+    }
+
+    /// Returns the command with which a student runs one item, or else the whole suite.
+    pub(crate) fn student_command(&self, item: Option<&str>) -> Option<String> {
+        let (suite, flags) = self.student_args.as_ref()?.split_first()?;
+        let mut words = vec!["splitbrain", "grade", suite];
+        if let Some(id) = item {
+            words.extend(["--item", id]);
+        }
+        words.extend(flags.iter().map(String::as_str));
+        Some(Vec::from_iter(words.into_iter().map(shell_quote)).join(" "))
+    }
+
     /// Returns the grade as a student may see it. The hidden items do not affect its points or its
     /// verdict.
     #[must_use]
@@ -154,6 +181,8 @@ impl GradeDocument {
         Self {
             confinement: self.confinement.clone(),
             start: self.start.clone(),
+            rules: self.rules.clone(),
+            student_args: self.student_args.clone(),
             ..Self::new(&self.suite, &self.title, &self.bin, items.collect())
         }
     }
@@ -193,10 +222,10 @@ pub struct ItemResult {
     /// The expected transcript lines that did not match, in machine-readable form.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub mismatches: Vec<Mismatch>,
-    /// The last requests before the first mismatch.
+    /// The last requests and responses, up to the first mismatch.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub requests: Vec<String>,
-    /// The mismatches formatted for display, as lines of at most 80 columns.
+    /// The first mismatch formatted for display, as lines of at most 80 columns.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub details: Vec<String>,
     /// The last lines of the program's stderr if a transcript failed, or the compiler's output if
@@ -209,6 +238,9 @@ pub struct ItemResult {
     /// The Gradescope visibility of the item, if the suite sets one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub visibility: Option<String>,
+    /// The rules of a nested suite.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub rules: String,
     /// The items of a nested suite.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub items: Vec<ItemResult>,
@@ -241,6 +273,7 @@ impl ItemResult {
             details: Vec::new(),
             stderr_tail: Vec::new(),
             uncaught: None,
+            rules: String::new(),
             items: Vec::new(),
             runs: Vec::new(),
             visibility: None,
@@ -287,6 +320,20 @@ impl ItemResult {
             return None;
         }
         self.runs.iter().find(|run| run.verdict != Verdict::Valid)
+    }
+
+    /// Returns the title, or else the id.
+    pub(crate) fn name(&self) -> &str {
+        if self.title.is_empty() {
+            &self.id
+        } else {
+            &self.title
+        }
+    }
+
+    /// Returns whether a failed item got as far as running the program.
+    pub(crate) fn has_run(&self) -> bool {
+        !self.runs.is_empty() || !self.kind.is_empty()
     }
 
     /// Returns the points earned, or `None` if the item is undecided.
@@ -365,6 +412,7 @@ impl ItemResult {
         Some(Self {
             id: self.id.clone(),
             title: self.title.clone(),
+            rules: self.rules.clone(),
             verdict: Verdict::merge(items.iter().map(|item| item.verdict)),
             points: scale(visible_points),
             max_points: scale(visible_max),

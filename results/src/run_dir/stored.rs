@@ -57,10 +57,36 @@ fn locate_run(run: &mut VerdictDocument, dir: &Path) -> Result<(), RunDirError> 
 /// because it names a program and flags that cannot be derived.
 pub(crate) fn locate_grade(grade: &mut GradeDocument, dir: &Path) -> Result<(), RunDirError> {
     grade.replay.clear();
+    if let Some(args) = &mut grade.student_args
+        && !are_harmless(args)
+    {
+        args.clear();
+    }
     if let Some(start) = &mut grade.start {
         locate_run(start, &resolve_subdir(dir, START_DIR)?)?;
     }
     locate_items(&mut grade.items, dir)
+}
+
+/// Returns whether arguments of `grade` only choose how the current folder is checked.
+fn are_harmless(args: &[String]) -> bool {
+    const FLAGS: [&str; 8] = [
+        "--availability",
+        "--lenient",
+        "--recovery",
+        "--seed",
+        "--strict",
+        "--time",
+        "--verify",
+        "--without",
+    ];
+    let [suite, dir_flag, dir, rest @ ..] = args else {
+        return false;
+    };
+    let is_harmless = |arg: &String| {
+        !arg.contains('/') && (!arg.starts_with('-') || FLAGS.contains(&arg.as_str()))
+    };
+    dir_flag == "--dir" && dir == "." && is_harmless(suite) && rest.iter().all(is_harmless)
 }
 
 fn locate_items(items: &mut [ItemResult], parent: &Path) -> Result<(), RunDirError> {

@@ -109,7 +109,7 @@ impl Trace {
 
 /// Returns `true` if `body` contains `value` as a whole token, other than in `msg_id` or
 /// `in_reply_to`.
-fn contains_value(body: &str, value: &str) -> bool {
+pub(super) fn contains_value(body: &str, value: &str) -> bool {
     let is_token_char = |character: char| character.is_alphanumeric() || ".-".contains(character);
 
     body.match_indices(value).any(|(offset, _)| {

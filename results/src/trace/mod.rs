@@ -4,10 +4,12 @@
 //! - `evidence` finds further messages that explain an anomaly.
 
 mod evidence;
+mod excerpt;
 mod model;
 mod read;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use excerpt::ExcerptRow;
 pub(crate) use model::Sample;
 pub use model::{Op, Timings, Trace};

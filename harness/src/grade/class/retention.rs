@@ -15,7 +15,7 @@ use results::run_dir::{
 };
 
 use crate::program::Settings;
-use crate::run::report::{save_failure_reports, save_grade_page};
+use crate::run::report::{save_failure_reports, save_grade_page, save_staff_page};
 
 /// Maximum size of the logs, journals and reports of a submission while it is being graded.
 const MAX_RESULT_BYTES: u64 = 256 << 20;
@@ -47,7 +47,7 @@ pub(super) fn finish(dir: &Path, grade: &GradeDocument, settings: &Settings) {
     let remaining = MAX_KEPT_BYTES.saturating_sub(size_of_entries(dir, &pages));
     shrink(dir, &grade.items, &pages, remaining.max(MAX_KEPT_BYTES / 2));
     // The page may link only to the reports that are left.
-    let _ = save_grade_page(dir, grade, settings);
+    let _ = save_staff_page(dir, grade);
 }
 
 /// Reduces `dir` to `max_bytes`. The entries in `keep` are neither counted nor deleted.

@@ -67,6 +67,21 @@ impl Subject for ClassSubmission {
         retention::limit_while_grading(dir, items);
     }
 
+    fn student_args<S: SuiteSource>(task: &GradeTask<S, Self>) -> Option<Vec<String>> {
+        let RosterEntry { options, args, .. } = &task.subject.entry;
+        let mut words = task.suite.portable_args(&task.target);
+        for (flag, value) in [("--program", &options.pattern), ("--build", &options.build)] {
+            if let Some(value) = value {
+                words.extend([flag.to_owned(), value.clone()]);
+            }
+        }
+        if !args.is_empty() {
+            words.push("--".to_owned());
+            words.extend_from_slice(args);
+        }
+        Some(words)
+    }
+
     /// Also writes the HTML reports. The parent process writes `grade.json`.
     fn finish(
         &self,

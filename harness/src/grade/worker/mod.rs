@@ -72,6 +72,11 @@ pub(crate) trait Subject: Clone + Serialize + DeserializeOwned {
     /// Is called after each item, with all results so far.
     fn on_item_finish(&self, _dir: &Path, _items: &[ItemResult]) {}
 
+    /// Returns [`GradeDocument::student_args`].
+    fn student_args<S: SuiteSource>(_task: &GradeTask<S, Self>) -> Option<Vec<String>> {
+        None
+    }
+
     /// Returns the final form of the grade.
     fn finish(
         &self,
@@ -172,13 +177,24 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
         };
 
         deadline::start_step(wall_limit.saturating_mul(suite.items.len() as u32));
-        let document = self
-            .subject
-            .finish(&self.dir, document, prepared.ok(), settings);
+        let document = self.finish(&suite, document, prepared.ok(), settings);
         match PrepareError::check_lookups() {
             Ok(()) => Ok(document),
             Err(error) => Ok(unprepared_grade(&suite, &error)),
         }
+    }
+
+    /// Adds what a student's page needs even if nothing ran, and lets the subject finish.
+    fn finish(
+        &self,
+        suite: &Suite,
+        mut grade: GradeDocument,
+        prepared: Option<Prepared>,
+        settings: &Settings,
+    ) -> GradeDocument {
+        grade.rules = suite.notes.clone().unwrap_or_default();
+        grade.student_args = P::student_args(self);
+        self.subject.finish(&self.dir, grade, prepared, settings)
     }
 
     /// Builds the request for grading `target`, whose programs have been found.

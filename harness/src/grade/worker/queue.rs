@@ -157,7 +157,7 @@ impl<S, P> GradeQueue<'_, S, P> {
     }
 }
 
-impl<S, P: Subject> GradeTask<S, P> {
+impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
     /// Returns the grade for a worker that has died outside of any step.
     fn grade_without_worker(
         &self,
@@ -172,7 +172,7 @@ impl<S, P: Subject> GradeTask<S, P> {
         let grade = GradeDocument::new(&suite.name, &suite.title, &[], items.collect());
         // The files may have killed the worker, so this process must not read them for a report.
         let _ = self.subject.clear(&self.dir, &[]);
-        self.subject.finish(&self.dir, grade, None, settings)
+        self.finish(suite, grade, None, settings)
     }
 }
 

@@ -40,7 +40,12 @@ pub fn render_html(
         ResultDocument::Run(run) => {
             render::run_page(run, &load_trace(&outcome.dir, run, settings)?)
         }
-        ResultDocument::Grade(grade) => render::student_grade_page(grade, links),
+        ResultDocument::Grade(grade) => {
+            let read_trace = |run: &VerdictDocument| {
+                Trace::read(&RunDir::open(run.run_dir.as_ref()).ok()?, run).ok()
+            };
+            render::student_grade_page(grade, links, &read_trace)
+        }
         ResultDocument::Class(class) => render::class_page(class, links),
         ResultDocument::Campaign(campaign, records) => {
             let changes = CampaignDir(&outcome.dir).read_changes();
@@ -49,23 +54,28 @@ pub fn render_html(
     })
 }
 
-/// Writes the HTML report for an outcome to its directory. The report of a grade omits hidden
-/// items. If there are any, a complete report for the staff is written next to it.
+/// Writes the HTML report for an outcome to its directory. The report of a grade is for the
+/// student. If it omits anything, a complete report for the staff is written next to it.
 ///
 /// # Errors
 ///
 /// Fails if the journal cannot be read or the report cannot be written.
 pub fn save_html(outcome: &CommandOutcome, settings: &Settings) -> Result<(), RunDirError> {
-    let links = LinkBase::default().with_saved_files(&outcome.dir);
     if let ResultDocument::Grade(grade) = &outcome.document
-        && grade.has_hidden_items()
+        && grade.has_staff_page()
     {
-        let page = render::staff_grade_page(grade, &links);
-        write_atomically(&outcome.dir.join(STAFF_REPORT_FILE), page.as_bytes())?;
+        save_staff_page(&outcome.dir, grade)?;
     }
 
+    let links = LinkBase::default().with_saved_files(&outcome.dir);
     let page = render_html(outcome, &links, settings)?;
     write_atomically(&outcome.dir.join(REPORT_FILE), page.as_bytes())
+}
+
+/// Writes the complete report of a grade, with links to the reports of runs that exist.
+pub(crate) fn save_staff_page(dir: &Path, grade: &GradeDocument) -> Result<(), RunDirError> {
+    let page = render::staff_grade_page(grade, &LinkBase::default().with_saved_files(dir));
+    write_atomically(&dir.join(STAFF_REPORT_FILE), page.as_bytes())
 }
 
 /// Writes a grade document, its HTML report, and the HTML reports of its failed runs.
@@ -83,7 +93,7 @@ pub fn save_grade(
     save_grade_page(dir, grade, settings).and(result)
 }
 
-/// Writes the HTML report of a grade, with links to the reports of runs that exist.
+/// Writes the HTML reports of a grade.
 pub(crate) fn save_grade_page(
     dir: &Path,
     grade: &GradeDocument,

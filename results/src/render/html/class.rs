@@ -14,7 +14,6 @@ use super::table::{Cell, Controls, table, table_script};
 use crate::document::{ClassDocument, FailureGroup, ItemResult, Submission};
 use crate::outcome::{STAFF_REPORT_FILE, submission_dir};
 use crate::quote::escape_and_truncate_end;
-use crate::run_dir::REPORT_FILE;
 
 /// The number of equal ranges in the histogram. A perfect score has an extra bar.
 const HISTOGRAM_RANGES: u64 = 10;
@@ -53,13 +52,8 @@ pub fn class_page(class: &ClassDocument, links: &LinkBase) -> String {
 
 /// Renders the name of a submission, as a link to its complete report if that exists.
 fn submission_link(submission: &Submission, links: &LinkBase) -> Markup {
-    let file = if submission.grade.has_hidden_items() {
-        STAFF_REPORT_FILE
-    } else {
-        REPORT_FILE
-    };
     let url = links
-        .existing_url(&submission_dir(Path::new(""), submission).join(file))
+        .existing_url(&submission_dir(Path::new(""), submission).join(STAFF_REPORT_FILE))
         .filter(|_| submission.is_finished());
     html! {
         @if let Some(url) = url { a href=(url) { (submission.name) } }

@@ -5,79 +5,202 @@ use std::path::Path;
 
 use checker::Verdict;
 use checker::formatting::pluralize;
-use checker::report::Anomaly;
 use maud::{Markup, html};
 
+use super::item_evidence::item_evidence;
 use super::layout::{
-    LinkBase, badge, command_block, headline, log_block, page, render_code_spans, verdict_bar,
+    LinkBase, badge, command_block, headline, page, render_code_spans, verdict_bar,
 };
-use super::run::node_state;
+use super::run::uncaught_notice;
 use super::table::{Cell, Controls, table};
-use crate::document::{GradeDocument, ItemResult, Mismatch, VerdictDocument};
-use crate::quote::{escape_and_truncate_end, escape_control, is_message_log};
-use crate::render::messages::explanation_steps;
-use crate::render::terminal::{cause_number, evidence_rows, group_by_cause, stderr_title};
+use crate::document::{GradeDocument, ItemResult, VerdictDocument};
+use crate::quote::escape_control;
+use crate::render::terminal::{cause_number, group_by_cause};
 use crate::run_dir::{REPORT_FILE, START_DIR};
-
-/// Maximum number of mismatched transcript lines shown for one cause.
-const MAX_MISMATCHES: usize = 5;
-/// Maximum number of lines of a node's stderr shown for one cause.
-const MAX_STDERR_LINES: usize = 12;
+use crate::trace::Trace;
 
 /// Renders the report that a student may see. Nothing in it depends on the results of hidden items.
+/// For a submission of a class, it refers to no other file. `read_trace` loads a run for a diagram.
 #[must_use]
-pub fn student_grade_page(grade: &GradeDocument, links: &LinkBase) -> String {
+pub fn student_grade_page(
+    grade: &GradeDocument,
+    links: &LinkBase,
+    read_trace: &dyn Fn(&VerdictDocument) -> Option<Trace>,
+) -> String {
     let notice = grade.has_hidden_items().then_some(
         "This score covers only the visible items. The suite also has hidden items, which are not \
          shown.",
     );
-    grade_page(&grade.without_hidden_items(), notice, links)
+    let page = GradePage {
+        grade: &grade.without_hidden_items(),
+        links: grade.student_args.is_none().then_some(links),
+        read_trace,
+    };
+    page.render(notice)
 }
 
-/// Renders the report with all items.
+/// Renders the report with all items. It links to the runs instead of drawing them.
 #[must_use]
 pub fn staff_grade_page(grade: &GradeDocument, links: &LinkBase) -> String {
-    let notice = "This page shows hidden items. Give students report.html instead.";
-    grade_page(grade, grade.has_hidden_items().then_some(notice), links)
+    let notice = "This page is for the staff. Give students report.html instead.";
+    let page = GradePage {
+        grade,
+        links: Some(links),
+        read_trace: &|_| None,
+    };
+    page.render(grade.has_staff_page().then_some(notice))
 }
 
-fn grade_page(grade: &GradeDocument, notice: Option<&str>, links: &LinkBase) -> String {
-    let score = match grade.score() {
-        Some(points) => format!("{points} of {} points.", grade.max_points),
-        None if grade.items.is_empty() => "No visible items.".to_owned(),
-        None => "Not graded.".to_owned(),
-    };
-    let about = [
-        grade.bin.join(" "),
-        grade.suite.clone(),
-        grade.title.clone(),
-    ];
+struct GradePage<'a> {
+    grade: &'a GradeDocument,
+    /// `None` if the reader does not have the other results.
+    links: Option<&'a LinkBase>,
+    read_trace: &'a dyn Fn(&VerdictDocument) -> Option<Trace>,
+}
 
-    let causes = group_by_cause(grade);
-    let rows: Vec<_> = grade
-        .items
-        .iter()
-        .map(|item| item_row(item, &causes, links))
-        .collect();
-    let head = ["item", "result", "points", "description", "runs"];
+impl GradePage<'_> {
+    fn render(&self, notice: Option<&str>) -> String {
+        let grade = self.grade;
+        let score = match grade.score() {
+            Some(points) => format!("{points} of {} points.", grade.max_points),
+            None if grade.items.is_empty() => "No visible items.".to_owned(),
+            None => "Not graded.".to_owned(),
+        };
+        let about = [
+            grade.bin.join(" "),
+            grade.suite.clone(),
+            grade.title.clone(),
+        ];
 
-    let body = html! {
-        div.text {
-            (headline(&about, grade.verdict, &score))
-            (points_bar(grade))
-            @if let Some(notice) = notice { p.notice { (notice) } }
-            (table("Items", &head, Controls::None, &rows))
-            @for (number, cause) in (1..).zip(&causes) {
-                (cause_section(number, cause, grade.start.as_deref(), links))
+        let causes = group_by_cause(grade);
+        let rows: Vec<_> = grade
+            .items
+            .iter()
+            .map(|item| item_row(item, &causes, self.links))
+            .collect();
+        let mut head = vec!["item", "result", "points", "description"];
+        head.extend(self.links.map(|_| "runs"));
+
+        let body = html! {
+            div.text {
+                (headline(&about, grade.verdict, &score))
+                (points_bar(grade))
+                @if let Some(notice) = notice { p.notice { (notice) } }
+                @for error in grade.uncaught_warnings() { (uncaught_notice(error)) }
+                (table("Items", &head, Controls::None, &rows))
+                (rules_section("Rules", &grade.rules))
+                (nested_rules(&grade.items, &grade.rules))
+                @for (number, cause) in (1..).zip(&causes) { (self.cause_section(number, cause)) }
+                (self.rerun_section())
             }
-            @if !grade.replay.is_empty() {
-                h2 { "Run the suite again" }
-                (command_block(&grade.replay))
+        };
+        page(&format!("{}: {score}", grade.suite), &body)
+    }
+
+    /// Renders the points lost to `cause`, a non-empty group of items that failed for the same
+    /// reason. The evidence of all but the first is folded.
+    fn cause_section(&self, number: usize, cause: &[&ItemResult]) -> Markup {
+        let points: u64 = cause
+            .iter()
+            .map(|item| u64::from(item.max_points.saturating_sub(item.points)))
+            .sum();
+        let ids: Vec<&str> = cause.iter().map(|item| item.id.as_str()).collect();
+        let first = cause[0];
+        let outcome = if first.verdict == Verdict::Unknown {
+            " undecided: "
+        } else {
+            " lost: "
+        };
+        let title = if first.has_run() || cause.len() == 1 {
+            first.name()
+        } else {
+            first.failure_kind()
+        };
+
+        let mut failures = Vec::new();
+        for &item in cause {
+            for leaf in item.leaves() {
+                if leaf.verdict != Verdict::Valid && (failures.is_empty() || leaf.has_run()) {
+                    failures.push((leaf.name(), self.failure(item, leaf)));
+                }
             }
-            p.soft { "Sandbox: " (grade.confinement) }
         }
-    };
-    page(&format!("{}: {score}", grade.suite), &body)
+
+        html! {
+            section.card id={ "cause-" (number) } {
+                h2 { (pluralize(points, "point")) (outcome) (render_code_spans(title)) }
+                p.soft { "Items: " (ids.join(", ")) }
+                @if let Some((_, evidence)) = failures.first() { (evidence) }
+                @for (name, evidence) in failures.iter().skip(1) {
+                    details { summary { "Also: " (render_code_spans(name)) } (evidence) }
+                }
+            }
+        }
+    }
+
+    /// Renders the failure of `leaf`, which is `item` or part of it, and the way to reproduce it.
+    fn failure(&self, item: &ItemResult, leaf: &ItemResult) -> Markup {
+        let start = self.grade.start.as_deref();
+        let run = leaf.failed_run().or(start);
+        let trace = run.and_then(self.read_trace);
+        let start_page = Path::new(START_DIR).join(REPORT_FILE);
+
+        html! {
+            (item_evidence(leaf, run, trace.as_ref()))
+            @if let Some(links) = self.links {
+                @if let Some(run) = run { (command_block(&run.replay)) }
+                @if let Some(url) = start.and_then(|_| links.existing_url(&start_page)) {
+                    p { a href=(url) { "Open the run" } }
+                } @else if leaf.failed_run().is_some() {
+                    p { "Runs: " (run_links(item, Path::new(""), links)) }
+                }
+            } @else if let Some(command) = self.grade.student_command(Some(&item.id)) {
+                (command_block(&command))
+            }
+        }
+    }
+
+    fn rerun_section(&self) -> Markup {
+        let grade = self.grade;
+        let suite = grade.student_args.iter().flatten().next();
+        html! {
+            @if self.links.is_some() {
+                @if !grade.replay.is_empty() { h2 { "Run the suite again" } }
+                (command_block(&grade.replay))
+                p.soft { "Sandbox: " (grade.confinement) }
+            } @else if let Some(command) = grade.student_command(None) {
+                h2 { "Run the suite yourself" }
+                p.prose {
+                    "Run the commands on this page in a folder with the files that you submitted."
+                    @if let Some(file) = suite.filter(|suite| **suite != grade.suite) {
+                        " Replace " code { (file) } " with the path of the suite from your course."
+                    }
+                }
+                (command_block(&command))
+            }
+        }
+    }
+}
+
+fn rules_section(title: &str, rules: &str) -> Markup {
+    html! {
+        @if !rules.is_empty() {
+            h2 { (title) }
+            @for paragraph in rules.split("\n\n") { p.prose { (render_code_spans(paragraph)) } }
+        }
+    }
+}
+
+/// Renders the rules of nested suites. An item with its own program repeats `outer_rules`.
+fn nested_rules(items: &[ItemResult], outer_rules: &str) -> Markup {
+    html! {
+        @for item in items.iter().filter(|item| !item.items.is_empty()) {
+            @if item.rules != outer_rules {
+                (rules_section(&format!("Rules of {}", item.id), &item.rules))
+            }
+            (nested_rules(&item.items, &item.rules))
+        }
+    }
 }
 
 /// Renders the shares of earned, undecided and lost points.
@@ -96,9 +219,9 @@ fn points_bar(grade: &GradeDocument) -> Markup {
 }
 
 /// Returns the cells of an item. A failed item links to its entry in `causes`.
-fn item_row(item: &ItemResult, causes: &[Vec<&ItemResult>], links: &LinkBase) -> Vec<Cell> {
+fn item_row(item: &ItemResult, causes: &[Vec<&ItemResult>], links: Option<&LinkBase>) -> Vec<Cell> {
     let description = html! {
-        (item.title)
+        (render_code_spans(&item.title))
         @if item.hidden_until().is_some() { " " span.tag { "hidden" } }
         @if let Some(number) = cause_number(causes, item) {
             " · " a href={ "#cause-" (number) } { (item.failure_kind()) }
@@ -112,129 +235,14 @@ fn item_row(item: &ItemResult, causes: &[Vec<&ItemResult>], links: &LinkBase) ->
         None => "–".to_owned(),
     };
 
-    vec![
+    let mut cells = vec![
         Cell::new(&item.id),
         Cell::new(badge(item.verdict)),
         Cell::number(format!("{points} / {}", item.max_points), item.points),
         Cell::wide(description),
-        Cell::new(run_links(item, Path::new(""), links)),
-    ]
-}
-
-/// Renders the points lost to `cause`, a non-empty group of items that failed for the same reason,
-/// with the evidence of the first item. `start` is the failed startup check, if there is one.
-fn cause_section(
-    number: usize,
-    cause: &[&ItemResult],
-    start: Option<&VerdictDocument>,
-    links: &LinkBase,
-) -> Markup {
-    let item = cause[0];
-    let points: u64 = cause
-        .iter()
-        .map(|item| u64::from(item.max_points.saturating_sub(item.points)))
-        .sum();
-    let ids: Vec<&str> = cause.iter().map(|item| item.id.as_str()).collect();
-    let outcome = if item.verdict == Verdict::Unknown {
-        " undecided: "
-    } else {
-        " lost: "
-    };
-    let start_url = start.and_then(|_| links.existing_url(&Path::new(START_DIR).join(REPORT_FILE)));
-    let mismatches = item.mismatches.iter().take(MAX_MISMATCHES);
-
-    html! {
-        section.card id={ "cause-" (number) } {
-            h2 { (pluralize(points, "point")) (outcome) (item.failure_kind()) }
-            p.soft { "Items: " (ids.join(", ")) }
-            p { (render_code_spans(&item.note)) }
-            (log_block("Last requests", &item.requests))
-            @for mismatch in mismatches { (render_mismatch(mismatch)) }
-            (log_block(stderr_title(item), &item.stderr_tail))
-            @if let Some(run) = item.failed_run().or(start) {
-                (run_evidence(run))
-                (command_block(&run.replay))
-            }
-            p {
-                @if item.failed_run().is_some() { "Runs: " }
-                @if let Some(url) = start_url { a href=(url) { "Open the run" } }
-                (run_links(item, Path::new(""), links))
-            }
-        }
-    }
-}
-
-/// Renders the first anomaly of a failed run, and the stderr that is most likely to explain it.
-fn run_evidence(run: &VerdictDocument) -> Markup {
-    let state: Vec<String> = node_state(run).lines().map(str::to_owned).collect();
-    let crashed_node = run.nodes.iter().find(|node| node.exit.is_some());
-
-    html! {
-        @if let Some(anomaly) = run.primary_anomaly() { (anomaly_evidence(anomaly, run)) }
-        (log_block("Node state", &state))
-        @if let Some(node) = crashed_node {
-            (stderr_block(&node.id, &node.stderr_tail))
-        } @else if let Some(excerpt) = &run.evidence.stderr {
-            (stderr_block(&excerpt.node, &excerpt.lines))
-        }
-    }
-}
-
-/// Renders the last lines of a node's stderr, except those that only log a message.
-fn stderr_block(node: &str, stderr: &[String]) -> Markup {
-    let mut lines = stderr.to_vec();
-    lines.retain(|line| !is_message_log(line));
-    let skipped = lines.len().saturating_sub(MAX_STDERR_LINES);
-    log_block(&format!("Stderr of {node}"), &lines[skipped..])
-}
-
-/// Renders an expected line of a transcript next to the actual one.
-fn render_mismatch(mismatch: &Mismatch) -> Markup {
-    html! {
-        dl.diff {
-            dt { "Expected" }
-            dd { code { (escape_control(&mismatch.expected)) } }
-            dt { "Actual" }
-            dd {
-                @if let Some(line) = &mismatch.actual {
-                    code { (escape_control(line)) }
-                } @else {
-                    "no matching line"
-                }
-            }
-            @if !mismatch.difference.is_empty() {
-                dt { "Difference" }
-                dd { (mismatch.difference) }
-            }
-        }
-    }
-}
-
-fn anomaly_evidence(anomaly: &Anomaly, run: &VerdictDocument) -> Markup {
-    const MAX_MESSAGE_CHARS: usize = 400;
-
-    let mut rows = Vec::new();
-    for row in evidence_rows(anomaly, &run.evidence) {
-        let message = escape_and_truncate_end(&row.message, MAX_MESSAGE_CHARS);
-        rows.push(vec![
-            Cell::unbroken(row.format_time()),
-            Cell::unbroken(&row.op),
-            Cell::unbroken(&row.route),
-            Cell::wide(html! { code { (message) } }),
-        ]);
-    }
-
-    let steps = explanation_steps(&anomaly.steps);
-    html! {
-        @if !steps.is_empty() {
-            ol { @for step in steps { li { (step) } } }
-        }
-        (table("Messages", &["time", "op", "from → to", "message"], Controls::None, &rows))
-        details {
-            summary { "About " (anomaly.kind) }
-            p { (render_code_spans(anomaly.kind.meaning())) }
-        }
-    }
+    ];
+    cells.extend(links.map(|links| Cell::new(run_links(item, Path::new(""), links))));
+    cells
 }
 
 /// Renders a link to each run of an item, or of the items of a nested suite.

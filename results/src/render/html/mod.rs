@@ -17,9 +17,11 @@ mod dashboard;
 mod data;
 mod grade;
 mod history;
+mod item_evidence;
 mod layout;
 mod performance;
 mod run;
+mod sequence;
 mod table;
 mod viewer;
 

@@ -29,6 +29,7 @@ pub use escape::escape_for_terminal;
 pub(super) use grade::{cause_number, group_by_cause, item_details, stderr_title};
 pub use grade::{full_grade_report, grade_report};
 pub use list::render_list;
+pub(super) use message_body::format_body;
 pub use multi_run::multi_run_report;
 pub(super) use nodes::{last_lines, trace_excerpt};
 pub(super) use run::failure_report;

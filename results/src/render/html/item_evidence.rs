@@ -1,0 +1,111 @@
+//! The evidence for one failed item on the page of a grade.
+
+use checker::report::Anomaly;
+use maud::{Markup, html};
+
+use super::layout::{log_block, render_code_spans};
+use super::run::node_state;
+use super::sequence::render_sequence;
+use super::table::{Cell, Controls, table};
+use crate::document::{ItemResult, Mismatch, VerdictDocument};
+use crate::quote::{escape_and_truncate_end, escape_control, is_message_log};
+use crate::render::messages::{escape_and_truncate_message, explanation_steps};
+use crate::render::terminal::{evidence_rows, last_lines, stderr_title, trace_excerpt};
+use crate::trace::Trace;
+
+/// Maximum number of lines of a node's stderr shown for one cause.
+const MAX_STDERR_LINES: usize = 12;
+
+/// Renders the note of an item, and the evidence from its transcript or from `run`.
+pub(super) fn item_evidence(
+    item: &ItemResult,
+    run: Option<&VerdictDocument>,
+    trace: Option<&Trace>,
+) -> Markup {
+    let mut stderr: Vec<String> = last_lines(&item.stderr_tail, usize::MAX).collect();
+    stderr.retain(|line| !is_message_log(line));
+    html! {
+        p.prose { (render_code_spans(&item.note)) }
+        @if let Some(error) = &item.uncaught { (log_block("Stack trace", &trace_excerpt(error))) }
+        (log_block("Last requests and responses", &item.requests))
+        @if let Some(mismatch) = item.mismatches.first() { (render_mismatch(mismatch)) }
+        (log_block(stderr_title(item), &stderr))
+        @if let Some(run) = run { (run_evidence(run, trace)) }
+    }
+}
+
+/// Renders the first anomaly of a failed run, and the stderr that is most likely to explain it.
+fn run_evidence(run: &VerdictDocument, trace: Option<&Trace>) -> Markup {
+    let state: Vec<String> = node_state(run).lines().map(str::to_owned).collect();
+    let crashed_node = run.nodes.iter().find(|node| node.exit.is_some());
+
+    html! {
+        @if let Some(anomaly) = run.primary_anomaly() { (anomaly_evidence(anomaly, run)) }
+        (log_block("Node state", &state))
+        @if let Some(node) = crashed_node {
+            (stderr_block(&node.id, &node.stderr_tail))
+        } @else if let Some(excerpt) = &run.evidence.stderr {
+            (stderr_block(&excerpt.node, &excerpt.lines))
+        }
+        @if let Some(anomaly) = run.primary_anomaly() {
+            @if let Some(trace) = trace { (render_sequence(trace, anomaly)) }
+            details {
+                summary { "About " (anomaly.kind) }
+                p.prose { (render_code_spans(anomaly.kind.meaning())) }
+            }
+        }
+    }
+}
+
+/// Renders the last lines of a node's stderr, except those that only log a message.
+fn stderr_block(node: &str, stderr: &[String]) -> Markup {
+    let mut lines = stderr.to_vec();
+    lines.retain(|line| !is_message_log(line));
+    let tail: Vec<String> = last_lines(&lines, MAX_STDERR_LINES).collect();
+    log_block(&format!("Stderr of {node}"), &tail)
+}
+
+/// Renders an expected line of a transcript next to the actual one.
+fn render_mismatch(mismatch: &Mismatch) -> Markup {
+    html! {
+        dl.diff {
+            dt { "Expected" }
+            dd { code { (escape_control(&mismatch.expected)) } }
+            dt { "Actual" }
+            dd {
+                @if let Some(line) = &mismatch.actual {
+                    code { (escape_and_truncate_message(line)) }
+                } @else {
+                    "no matching line"
+                }
+            }
+            @if !mismatch.difference.is_empty() {
+                dt { "Difference" }
+                dd { mark { (render_code_spans(&escape_control(&mismatch.difference))) } }
+            }
+        }
+    }
+}
+
+fn anomaly_evidence(anomaly: &Anomaly, run: &VerdictDocument) -> Markup {
+    const MAX_MESSAGE_CHARS: usize = 400;
+
+    let mut rows = Vec::new();
+    for row in evidence_rows(anomaly, &run.evidence) {
+        let message = escape_and_truncate_end(&row.message, MAX_MESSAGE_CHARS);
+        rows.push(vec![
+            Cell::unbroken(row.format_time()),
+            Cell::unbroken(&row.op),
+            Cell::unbroken(&row.route),
+            Cell::wide(html! { code { (message) } }),
+        ]);
+    }
+
+    let steps = explanation_steps(&anomaly.steps);
+    html! {
+        @if !steps.is_empty() {
+            ol { @for step in steps { li { (step) } } }
+        }
+        (table("Messages", &["time", "op", "from → to", "message"], Controls::None, &rows))
+    }
+}

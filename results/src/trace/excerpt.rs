@@ -1,0 +1,135 @@
+//! Selects the few events of a run that a static diagram of an anomaly shows.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use checker::report::Anomaly;
+
+use super::evidence::contains_value;
+use super::model::{Message, Op, Trace, TraceEvent};
+use crate::run_dir::JournalEvent;
+
+/// Limit on the messages that the anomaly itself names.
+const MAX_DIRECT: usize = 16;
+/// The number of messages that are shown after the first operation, and before the last one.
+const AFTER_FIRST_OP: usize = 4;
+const BEFORE_LAST_OP: usize = 8;
+/// The same before an anomaly that names no operation.
+const WITHOUT_OPS: usize = 40;
+const MAX_FAULT_EVENTS: usize = 8;
+
+/// A row of a diagram.
+pub(crate) struct ExcerptRow<'a> {
+    /// The sending of a message, or the start or the end of a fault.
+    pub(crate) event: &'a TraceEvent,
+    /// The deliveries and drops of the message.
+    pub(crate) fates: Vec<&'a TraceEvent>,
+    /// Whether the anomaly names the message.
+    pub(crate) is_evidence: bool,
+}
+
+impl Trace {
+    /// Returns the messages of `anomaly`, those around them and the latest faults, in order of
+    /// time. Takes time linear in the size of the trace.
+    pub(crate) fn excerpt(&self, anomaly: &Anomaly) -> Vec<ExcerptRow<'_>> {
+        let evidence = self.evidence_messages(anomaly);
+        let mut ids = BTreeSet::from_iter(self.context_messages(anomaly));
+        ids.extend(evidence.direct.iter().take(MAX_DIRECT / 2));
+        ids.extend(evidence.direct.iter().rev().take(MAX_DIRECT / 2));
+        ids.extend(evidence.related.iter().take(MAX_DIRECT / 2));
+
+        let new_row = |event, is_evidence| ExcerptRow {
+            event,
+            fates: Vec::new(),
+            is_evidence,
+        };
+        let mut messages = BTreeMap::new();
+        let mut rows = Vec::new();
+        for event in &self.events {
+            match event.event {
+                JournalEvent::Send if ids.contains(&self.messages[event.subject].id) => {
+                    let is_evidence = evidence.direct.contains(&self.messages[event.subject].id);
+                    messages.insert(event.subject, new_row(event, is_evidence));
+                }
+                JournalEvent::Deliver | JournalEvent::Drop => {
+                    if let Some(row) = messages.get_mut(&event.subject) {
+                        row.fates.push(event);
+                    }
+                }
+                JournalEvent::Fault => rows.push(new_row(event, false)),
+                JournalEvent::Send | JournalEvent::Node => {}
+            }
+        }
+
+        let end_ns = messages.values().map(|row| row.event.time_ns).max();
+        rows.retain(|row| Some(row.event.time_ns) <= end_ns);
+        rows.drain(..rows.len().saturating_sub(MAX_FAULT_EVENTS));
+        rows.extend(messages.into_values());
+        rows.sort_by_key(|row| row.event.time_ns);
+        rows
+    }
+
+    /// Returns the IDs of what a node told its peers after the first operation of `anomaly`, and of
+    /// what a node heard before the last one.
+    fn context_messages(&self, anomaly: &Anomaly) -> Vec<u64> {
+        let requests: Vec<(&Op, usize)> = self
+            .ops
+            .iter()
+            .filter(|op| anomaly.ops.contains(&(op.line - 1)))
+            .filter_map(|op| Some((op, self.message_index(op.request?)?)))
+            .collect();
+        let (Some(&(_, first)), Some(&(last_op, last))) = (requests.first(), requests.last())
+        else {
+            let end = anomaly.messages.iter().max().unwrap_or(&u64::MAX);
+            let ids = self.messages.iter().rev().map(|message| message.id);
+            return ids.filter(|id| id <= end).take(WITHOUT_OPS).collect();
+        };
+
+        let has_key = |message: &&Message| {
+            matches!(last_op.key.as_str(), "" | "null")
+                || contains_value(&message.body, &last_op.key)
+        };
+        let end = last_op
+            .response
+            .and_then(|id| self.message_index(id))
+            .unwrap_or(last);
+        let messages = &self.messages[..end];
+        let told = messages
+            .iter()
+            .skip(first)
+            .filter(|message| {
+                message.src == self.messages[first].dest && message.dest < self.node_count
+            })
+            .filter(has_key)
+            .take(AFTER_FIRST_OP);
+        // Polling clients must not displace the peers, or the other way round.
+        let heard = |is_from_peer: bool| {
+            messages
+                .iter()
+                .rev()
+                .filter(move |message| {
+                    message.dest == self.messages[last].dest
+                        && (message.src < self.node_count) == is_from_peer
+                })
+                .filter(has_key)
+                .take(BEFORE_LAST_OP / 2)
+        };
+
+        let mut ids: Vec<u64> = told
+            .chain(heard(true))
+            .chain(heard(false))
+            .map(|message| message.id)
+            .collect();
+        for op in &self.ops {
+            if op.request.is_some_and(|id| ids.contains(&id)) {
+                ids.extend(op.response);
+            }
+        }
+        ids
+    }
+
+    fn message_index(&self, id: u64) -> Option<usize> {
+        self.messages
+            .binary_search_by_key(&id, |message| message.id)
+            .ok()
+    }
+}
