@@ -71,13 +71,13 @@ impl PrepareErrorKind {
     #[must_use]
     pub fn cause(self) -> ItemCause {
         match self {
-            Self::Unreadable => "unreadable".into(),
+            Self::Unreadable => ItemCause::Unreadable,
             Self::NoProgram => ItemCause::NoProgram,
-            Self::WrongLayout => "wrong-layout".into(),
+            Self::WrongLayout => ItemCause::WrongLayout,
             Self::NotAttempted => ItemCause::NotAttempted,
             Self::AmbiguousProgram => ItemCause::AmbiguousProgram,
             Self::BuildFailed => "build-failed".into(),
-            Self::BuildLimit => "build-limit".into(),
+            Self::BuildLimit => ItemCause::BuildLimit,
             Self::MachineOrProgram => ItemCause::MachineOrProgram,
             Self::MachineFailed => ItemCause::MachineFailed,
         }

@@ -47,13 +47,26 @@ pub struct Submission {
     pub grade: GradeDocument,
 }
 
-/// A failure cause and the submissions that lost points to it.
+/// The submissions whose first failure is the same item, for the same kind of reason.
 #[derive(Debug)]
 pub struct FailureGroup<'a> {
-    /// The first item that failed with this cause.
+    /// That failure in the first submission.
     pub example: &'a ItemResult,
-    /// The names of the affected submissions.
+    /// The names of the submissions.
     pub names: Vec<&'a str>,
+    /// The IDs of the items that all of them failed.
+    pub items: Vec<&'a str>,
+}
+
+impl FailureGroup<'_> {
+    /// Returns the title of the item, or else the reason why it never ran.
+    pub(crate) fn title(&self) -> &str {
+        if self.example.has_run() {
+            self.example.name()
+        } else {
+            self.example.failure_kind()
+        }
+    }
 }
 
 impl ClassDocument {
@@ -118,7 +131,9 @@ impl ClassDocument {
         let mut text = format!("{passed} of {total} submissions passed every item.");
 
         let scores = self.scores();
-        if let Some(median) = scores.get(scores.len() / 2) {
+        if let Some(&upper) = scores.get(scores.len() / 2) {
+            let lower = scores[(scores.len() - 1) / 2];
+            let median = f64::midpoint(lower.into(), upper.into());
             text += &format!(" Median score: {median}.");
         }
         if scores.len() < total {
@@ -160,27 +175,54 @@ impl ClassDocument {
         notes
     }
 
-    /// Groups the graded submissions by failure cause, most common cause first.
+    /// Groups the graded submissions by their first failure, largest group first. Suites start with
+    /// their most specific items, and later failures are often consequences.
     #[must_use]
     pub fn failure_groups(&self) -> Vec<FailureGroup<'_>> {
-        let mut by_cause: BTreeMap<&str, FailureGroup<'_>> = BTreeMap::new();
-        for Submission { name, grade, .. } in self.graded() {
-            for item in grade.leaves() {
-                if item.verdict == Verdict::Valid {
-                    continue;
-                }
-                let group = by_cause.entry(item.failure_kind()).or_insert(FailureGroup {
-                    example: item,
-                    names: Vec::new(),
-                });
-                if group.names.last() != Some(&name.as_str()) {
-                    group.names.push(name);
-                }
-            }
+        let mut by_mistake = BTreeMap::new();
+        for submission in self.graded() {
+            let Some(example) = submission.first_failed_item() else {
+                continue;
+            };
+            let failed: Vec<&str> = submission
+                .grade
+                .items
+                .iter()
+                .filter(|item| item.verdict == Verdict::Invalid)
+                .map(|item| item.id.as_str())
+                .collect();
+
+            let mistake = (
+                failed.first().copied(),
+                &example.id,
+                example.failure_kind(),
+                example.uncaught.is_some(),
+            );
+            let group = by_mistake.entry(mistake).or_insert_with(|| FailureGroup {
+                example,
+                names: Vec::new(),
+                items: failed.clone(),
+            });
+            group.names.push(&submission.name);
+            group.items.retain(|id| failed.contains(id));
         }
 
-        let mut groups: Vec<FailureGroup<'_>> = by_cause.into_values().collect();
-        groups.sort_by_key(|group| std::cmp::Reverse(group.names.len()));
+        let mut groups: Vec<FailureGroup<'_>> = by_mistake.into_values().collect();
+        groups.sort_by_key(|group| (std::cmp::Reverse(group.names.len()), group.names[0]));
+        groups
+    }
+
+    /// Groups the submissions that have undecided items by what the teacher can do about it.
+    pub(crate) fn undecided_by_remedy(&self) -> BTreeMap<&'static str, Vec<&Submission>> {
+        let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for submission in &self.submissions {
+            if let Some(item) = submission.first_undecided_item() {
+                groups
+                    .entry(item.cause.remedy())
+                    .or_default()
+                    .push(submission);
+            }
+        }
         groups
     }
 }
@@ -228,14 +270,18 @@ impl Submission {
             return start.summary.clone();
         }
 
-        let items = &self.grade.items;
-        let Some(item) = items.iter().find(|item| item.verdict != Verdict::Valid) else {
-            return String::new();
-        };
-        match item.failed_run() {
-            Some(run) => format!("seed {}: {}", crate::seed::display(&run.seed), run.cause()),
-            None => item.note.clone(),
+        match self.first_failed_item() {
+            Some(item) if item.has_run() => format!("{} ({})", item.name(), item.failure_kind()),
+            Some(item) => item.note.clone(),
+            None => String::new(),
         }
+    }
+
+    fn first_failed_item(&self) -> Option<&ItemResult> {
+        self.grade
+            .leaves()
+            .into_iter()
+            .find(|item| item.verdict == Verdict::Invalid)
     }
 
     /// Returns the first leaf item whose verdict is unknown.

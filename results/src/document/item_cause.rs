@@ -25,6 +25,14 @@ pub enum ItemCause {
     NoProgram,
     /// Several files could be the entry point.
     AmbiguousProgram,
+    /// The files cannot be read, or an archive is damaged, unsafe or too large.
+    Unreadable,
+    /// A file or directory that the suite's commands name is missing.
+    WrongLayout,
+    /// The build reached its CPU time limit or disk limit.
+    BuildLimit,
+    /// Grading was interrupted, or the submission belongs to a missing shard.
+    NotRun,
     /// A label that only groups equal failures, such as the location of a crash.
     #[strum(default, transparent)]
     Other(String),
@@ -47,6 +55,35 @@ impl ItemCause {
     #[must_use]
     pub fn is_worth_retrying(&self) -> bool {
         matches!(self, Self::MachineFailed | Self::MachineOrProgram)
+    }
+
+    /// Returns what a teacher can do about an item that is undecided for this reason.
+    pub(crate) fn remedy(&self) -> &'static str {
+        match self {
+            Self::MachineFailed => {
+                "Check the machine with `splitbrain doctor`, and run the same command again."
+            }
+            Self::MachineOrProgram => {
+                "Install what is missing or raise the limit, and run the same command again. \
+                 If the machine is fine, the submission is at fault."
+            }
+            Self::ResourceLimit => {
+                "If that use is reasonable, raise `--memory-limit` or `--disk-limit`."
+            }
+            Self::BuildLimit => {
+                "If that build is reasonable, raise `--build-limit` or `--disk-limit`."
+            }
+            Self::NoProgram | Self::AmbiguousProgram => {
+                "Name the program with `--overrides FILE`, or ask for a new submission."
+            }
+            Self::Unreadable | Self::WrongLayout => {
+                "Repair the files or ask for a new submission, and run the same command again."
+            }
+            Self::NotRun => "Run the same command again, or merge the missing shard.",
+            Self::None | Self::NotAttempted | Self::Other(_) => {
+                "Undecided items earn no points. Open the submission's page to decide them."
+            }
+        }
     }
 
     pub(crate) fn is_none(&self) -> bool {

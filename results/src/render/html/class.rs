@@ -5,7 +5,6 @@ use std::path::Path;
 
 use checker::Verdict;
 use checker::formatting::pluralize;
-use checker::report::AnomalyKind;
 use maud::{Markup, html};
 
 use super::chart::{BLUE, Bar, BarChart};
@@ -22,6 +21,8 @@ const MAX_NOTE_CHARS: usize = 140;
 /// Maximum length of the example of a common mistake.
 const MAX_EXAMPLE_CHARS: usize = 300;
 
+const MAX_UNFOLDED_MISTAKES: usize = 4;
+
 /// Renders the HTML report of a class. It is for the staff, so it includes hidden items.
 #[must_use]
 pub fn class_page(class: &ClassDocument, links: &LinkBase) -> String {
@@ -32,22 +33,48 @@ pub fn class_page(class: &ClassDocument, links: &LinkBase) -> String {
         .collect();
     let head = ["submission", "points", "items", "first failure"];
     let groups = class.failure_groups();
+    let (common, rare) = groups.split_at(groups.len().min(MAX_UNFOLDED_MISTAKES));
 
     let body = html! {
         div.text.broad {
             (about_line(&[class.suite.clone(), pluralize(class.submissions.len(), "submission")]))
             h1 { (class.summary()) }
             div.with-aside {
-                section { (table("submissions", &head, Controls::SortAndSearch, &rows)) }
+                section {
+                    (undecided_section(class, links))
+                    @if !groups.is_empty() { h2 #mistakes { "Common mistakes" } }
+                    div.charts { @for group in common { (mistake_card(class, group, links)) } }
+                    @if !rare.is_empty() {
+                        details {
+                            summary { (pluralize(rare.len(), "more mistake")) }
+                            @for group in rare { (mistake_card(class, group, links)) }
+                        }
+                    }
+                    h2 { "Submissions" }
+                    (table("submissions", &head, Controls::SortAndSearch, &rows))
+                }
                 aside { (histogram(class)) (pass_rates(class)) }
             }
-            @if !groups.is_empty() { h2 #mistakes { "Common mistakes" } }
-            div.charts { @for group in &groups { (mistake_card(class, group, links)) } }
             @for note in class.roster_notes() { p { (note) } }
         }
         (table_script())
     };
     page(&format!("{}: class results", class.suite), &body)
+}
+
+/// Renders the submissions that have undecided items, with the reasons and the remedies.
+fn undecided_section(class: &ClassDocument, links: &LinkBase) -> Markup {
+    let groups = class.undecided_by_remedy();
+    html! {
+        @if !groups.is_empty() { h2 #undecided { "Not fully graded" } }
+        @for (remedy, submissions) in groups {
+            @for submission in submissions {
+                @let note = escape_and_truncate_end(&submission.first_failure(), MAX_EXAMPLE_CHARS);
+                p { (submission_link(submission, links)) ": " (render_code_spans(&note)) }
+            }
+            p.notice { (render_code_spans(remedy)) }
+        }
+    }
 }
 
 /// Renders the name of a submission, as a link to its complete report if that exists.
@@ -95,7 +122,7 @@ fn submission_row(submission: &Submission, links: &LinkBase) -> Vec<Cell> {
 fn item_chip(number: usize, item: &ItemResult) -> Markup {
     let tooltip = format!(
         "{}: {}, {} / {}",
-        item.id,
+        item.name(),
         item.verdict.label(),
         item.points,
         item.max_points
@@ -164,7 +191,7 @@ fn pass_rate(class: &ClassDocument, index: usize, id: &str) -> Markup {
 }
 
 fn mistake_card(class: &ClassDocument, group: &FailureGroup<'_>, links: &LinkBase) -> Markup {
-    let kind = group.example.failure_kind();
+    let count = pluralize(group.names.len(), "submission");
     let affected = class
         .submissions
         .iter()
@@ -173,10 +200,8 @@ fn mistake_card(class: &ClassDocument, group: &FailureGroup<'_>, links: &LinkBas
 
     html! {
         section.card {
-            h3 { (pluralize(group.names.len(), "submission")) ": " (kind) }
-            @if let Some(kind) = AnomalyKind::from_id(kind) {
-                p { (render_code_spans(kind.meaning())) }
-            }
+            h3 { (count) ": " (render_code_spans(group.title())) }
+            p { "Failed items: " (group.items.join(", ")) }
             p.soft {
                 "Example from " (group.names[0]) ": "
                 (render_code_spans(&example))

@@ -1,23 +1,22 @@
-//! The terminal report of a class: failures grouped by cause, then a row per submission.
+//! The terminal report of a class: the common mistakes, what was not graded, and a row
+//! per submission.
 
-use checker::formatting::pluralize;
+use checker::formatting::{format_truncated_list, pluralize};
 
 use super::grid::{COLUMN_GAP, Cell, Grid};
 use super::style::{Style, Tone};
 use super::text::{format_paragraph, join_sections, wrap_to_terminal};
 use crate::document::{ClassDocument, FailureGroup};
-use crate::quote::{escape_and_truncate_end, escape_and_truncate_middle};
+use crate::quote::escape_and_truncate_end;
 
 /// The maximum number of failure causes shown, and of submission names per cause.
 const MAX_LISTED: usize = 8;
 /// The width, in terminal columns, reserved for the table columns other than the items: submission,
 /// points and first failure.
-const RESERVED_WIDTH: usize = 50;
+const RESERVED_WIDTH: usize = 60;
 /// The maximum length of a name in the table. Exported names start with the student and end with
 /// IDs.
 const MAX_NAME_CHARS: usize = 32;
-/// The maximum length of the label for a cause of failure.
-const MAX_KIND_CHARS: usize = 60;
 /// The maximum length of the note that explains a failure.
 const MAX_NOTE_CHARS: usize = 220;
 
@@ -108,42 +107,43 @@ fn format_points(points: Option<u32>) -> String {
     }
 }
 
-/// Renders the full reason for each of the first submissions that have no score.
+/// Renders the submissions that have undecided items, with the reasons and the remedies.
 fn render_not_graded(class: &ClassDocument, style: Style) -> String {
-    let count = class.not_graded().count();
-    if count == 0 {
-        return String::new();
+    let paragraph = |text: &str| format_paragraph(text, 2, style.columns());
+    let mut sections = Vec::new();
+    for (remedy, submissions) in class.undecided_by_remedy() {
+        let title = format!(
+            "Not fully graded: {}",
+            pluralize(submissions.len(), "submission")
+        );
+        let mut text = style.paint(Tone::Warning, &title) + "\n";
+        for submission in submissions.iter().take(MAX_LISTED) {
+            let reason = escape_and_truncate_end(&submission.first_failure(), MAX_NOTE_CHARS);
+            text += &paragraph(&format!("{}: {reason}", submission.name));
+        }
+        sections.push(text + &paragraph(&format!("What to do: {remedy}")));
     }
-
-    let title = format!("{}: not graded", pluralize(count, "submission"));
-    let mut text = style.paint(Tone::Strong, &title) + "\n";
-
-    let finished = class
-        .not_graded()
-        .filter(|submission| submission.is_finished());
-    for submission in finished.take(MAX_LISTED) {
-        let reason = escape_and_truncate_end(&submission.first_failure(), MAX_NOTE_CHARS);
-        let line = format!("{}: {reason}", submission.name);
-        text += &format_paragraph(&line, 2, style.columns());
-    }
-    text
+    join_sections(sections)
 }
 
 fn render_failure_group(group: &FailureGroup<'_>, style: Style) -> String {
-    let FailureGroup { example, names } = group;
-    let kind = escape_and_truncate_middle(example.failure_kind(), MAX_KIND_CHARS);
-    let title = format!("{}: {kind}", pluralize(names.len(), "submission"));
-    let mut text = style.paint(Tone::Strong, &title) + "\n";
+    let paragraph = |text: &str| format_paragraph(text, 2, style.columns());
+    let list =
+        |words: &[&str]| format_truncated_list(words.iter().map(ToString::to_string), MAX_LISTED);
+    let FailureGroup {
+        example,
+        names,
+        items,
+    } = group;
 
-    // The example below already shows the first name.
-    if names.len() > 1 {
-        let mut list = names[..names.len().min(MAX_LISTED)].join(", ");
-        if names.len() > MAX_LISTED {
-            list += ", ...";
-        }
-        text += &format_paragraph(&list, 2, style.columns());
-    }
+    let title = format!(
+        "{}: {}",
+        pluralize(names.len(), "submission"),
+        group.title()
+    );
+    let mut text = style.paint(Tone::Strong, wrap_to_terminal(&title, style).trim_end()) + "\n";
+    text += &paragraph(&format!("{} failed {}.", list(names), list(items)));
 
     let note = escape_and_truncate_end(&example.note, MAX_NOTE_CHARS);
-    text + &format_paragraph(&format!("{}: {note}", names[0]), 2, style.columns())
+    text + &paragraph(&format!("{}: {note}", names[0]))
 }
