@@ -5,11 +5,13 @@
 //! - `sockets`: the scenario keys for assignments that use sockets.
 //! - `cost`: the work that grading avoids.
 //! - `evidence`: the files and links that remain of a graded class.
+//! - `feedback`: what a student and a teacher get to read.
 //! - `shards`: a class that is graded in parts.
 
 mod cases;
 mod cost;
 mod evidence;
+mod feedback;
 mod one_path;
 mod shards;
 mod sockets;

@@ -240,6 +240,7 @@ fn evidence() -> Evidence {
         setup: None,
         stacks: None,
         switches: None,
+        uncaught: None,
         traffic: None,
         stderr: None,
         ops: vec![add, read],

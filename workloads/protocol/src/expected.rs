@@ -19,13 +19,8 @@ pub enum Expected {
     FieldShape { field: String, shape: Shape },
     /// A result of this shape.
     Result(Shape),
-    /// A field that matches a pattern of the workload. `bound` has the names and the values of the
-    /// pattern's variables.
-    FieldPattern {
-        field: String,
-        pattern: String,
-        bound: Vec<(String, String)>,
-    },
+    /// A field that matches a pattern of the workload, which `expected` puts into words.
+    FieldPattern { field: String, expected: String },
     /// A body that matches one of these patterns of the workload.
     AnyPattern(Vec<String>),
     /// This key, which the request named.
@@ -81,17 +76,7 @@ impl fmt::Display for Expected {
             Self::Field(field) => write!(f, "a field `{field}`"),
             Self::FieldShape { field, shape } => write!(f, "{shape} in `{field}`"),
             Self::Result(shape) => shape.fmt(f),
-            Self::FieldPattern {
-                field,
-                pattern,
-                bound,
-            } => {
-                f.write_str(pattern)?;
-                for (name, value) in bound {
-                    write!(f, " ({name} is {value})")?;
-                }
-                write!(f, " in `{field}`")
-            }
+            Self::FieldPattern { field, expected } => write!(f, "{expected} in `{field}`"),
             Self::AnyPattern(patterns) => f.write_str(&patterns.join(" or ")),
             Self::RequestedKey(key) => write!(f, "the requested key, {key:?}"),
         }

@@ -165,7 +165,7 @@ impl Variable {
                 Condition::Type(_, _, type_noun) => noun = type_noun,
                 Condition::Regex(regex) => return format!("a string that matches /{regex}/"),
                 Condition::Comparison(orders, operand) => {
-                    limits.push(describe_comparison(orders, operand, bindings))
+                    limits.push(describe_comparison(orders, operand, bindings));
                 }
             }
         }
