@@ -69,6 +69,7 @@ nav:
       - reference/programs.md
       - reference/test-commands.md
       - reference/formats.md
+      - reference/histories.md
       - reference/workload-files.md
       - reference/raft-table.md
       - reference/scenarios.md
