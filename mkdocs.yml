@@ -70,6 +70,7 @@ nav:
       - reference/test-commands.md
       - reference/formats.md
       - reference/histories.md
+      - reference/debugging.md
       - reference/workload-files.md
       - reference/raft-table.md
       - reference/scenarios.md

@@ -14,6 +14,7 @@ fn readme_and_guides_hold_true() {
         "../README.md",
         "how-to/check-a-history.md",
         "how-to/debug-a-failure.md",
+        "how-to/ci.md",
     ] {
         env.check_doc_page(page);
     }
