@@ -77,6 +77,7 @@ nav:
       - reference/cluster-exercises.md
       - reference/patterns.md
       - reference/suites.md
+      - reference/campaigns.md
       - reference/suite-mutation.md
       - reference/findings.md
       - reference/linux.md
