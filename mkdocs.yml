@@ -47,6 +47,7 @@ nav:
       - how-to/test-your-application.md
       - how-to/reproduce-a-flaky-test.md
       - how-to/test-a-server.md
+      - how-to/test-an-http-api.md
       - how-to/power-loss.md
       - how-to/maelstrom.md
       - how-to/labrpc.md

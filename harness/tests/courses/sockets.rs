@@ -284,4 +284,5 @@ fn guide_with_both_examples_is_true() {
         "mkdir examples && cp -r $ROOT/examples/udp-broadcast $ROOT/examples/causal-store examples",
     );
     env.check_doc_page("how-to/bring-your-own-assignment.md");
+    env.check_doc_page("how-to/test-an-http-api.md");
 }
