@@ -67,6 +67,7 @@ nav:
       - reference/workloads.md
       - reference/anomalies.md
       - reference/protocol.md
+      - reference/services.md
       - reference/programs.md
       - reference/test-commands.md
       - reference/formats.md
