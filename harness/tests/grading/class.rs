@@ -11,6 +11,8 @@ fn thirty_submissions_get_expected_points() {
     let expected_points = env.stdout("$FIXTURES/class/hand-in");
     assert_eq!(expected_points.lines().count(), 30);
     env.assert_succeeds("$ROOT/packaging/package.py $(command -v splitbrain) dist wheel");
+    env.assert_succeeds("pip3 install --quiet --no-index --target tools dist/splitbrain-*.whl");
+    env.assert_prints("tools/bin/splitbrain --version", 0, "splitbrain ...");
 
     env.check_doc_page("how-to/grade-a-class.md");
 
