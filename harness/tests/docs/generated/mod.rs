@@ -65,11 +65,6 @@ struct Section {
 fn generated_sections(suites: &[Suite]) -> Vec<Section> {
     vec![
         Section {
-            page: "how-to/write-a-node.md",
-            marker: "mistakes",
-            text: protocol::render_common_problems(),
-        },
-        Section {
             page: "reference/cluster-exercises.md",
             marker: "requirements",
             text: clusters::render_requirements(suites),

@@ -1,4 +1,4 @@
-//! Generates the wire protocol page, and the problem and exit code tables of handwritten pages.
+//! Generates the wire protocol page, and the exit code table of a handwritten page.
 
 use protocol::ERROR_CODES;
 use results::Exit;
@@ -128,22 +128,6 @@ fn problems_section() -> String {
         ]
     });
     format!("{intro}\n{}", table(&["Problem", "Check", "Meaning"], rows))
-}
-
-/// Renders the table of common protocol problems and their fixes.
-pub(crate) fn render_common_problems() -> String {
-    let mut rows = Vec::new();
-    for problem in Problem::ALL {
-        let kind = problem.kind();
-        if !kind.hint().is_empty() {
-            rows.push(vec![
-                inline_code(kind.as_str()),
-                kind.meaning().to_owned(),
-                kind.hint().to_owned(),
-            ]);
-        }
-    }
-    table(&["Problem", "Symptom", "Fix"], rows)
 }
 
 /// Renders the table of exit codes.
