@@ -65,6 +65,7 @@ nav:
   - Reference:
       - reference/glossary.md
       - reference/workloads.md
+      - reference/faults.md
       - reference/anomalies.md
       - reference/protocol.md
       - reference/services.md
@@ -83,6 +84,7 @@ nav:
       - reference/suite-mutation.md
       - reference/findings.md
       - reference/linux.md
+      - reference/sandbox.md
       - reference/zoo.md
       - reference/languages.md
   - Internals:
