@@ -49,7 +49,7 @@ impl Layers {
     }
 
     /// Returns the names of the protections that are missing with these layers, such as
-    /// `"signals"`. `docs/concepts/sandbox.md` describes each.
+    /// `"signals"`. `docs/reference/sandbox.md` describes each.
     #[must_use]
     pub fn gaps(self) -> Vec<&'static str> {
         let shared = !self.namespaces;

@@ -2,7 +2,7 @@
 //!
 //! A [`Policy`] describes what a program may do, and [`Layers`] describes what the host can
 //! enforce. A [`Sandbox`] prepares everything in advance, because only raw system calls are safe
-//! between fork and exec. See `docs/concepts/sandbox.md` for the guarantees of each layer.
+//! between fork and exec. See `docs/reference/sandbox.md` for the guarantees of each layer.
 //!
 //! - `view`: the readable and writable paths. [`lookup`]: finds out which paths exist.
 //! - `mounts`, `ruleset`: the view as a mount namespace and as a Landlock ruleset.

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 pub struct SandboxInfo {
     /// The degree of isolation that the sandbox provided.
     pub sandbox: SandboxLevel,
-    /// The resources that programs could still access, as named in `docs/concepts/sandbox.md`.
+    /// The resources that programs could still access, as named in `docs/reference/sandbox.md`.
     pub sandbox_open: Vec<String>,
 }
 

@@ -1,7 +1,7 @@
 //! Restricts the programs under test through a sandbox and a filtered environment.
 //!
 //! Every code path that starts a program needs the [`Settings`], and applies them.
-//! See `docs/concepts/sandbox.md` for the rules.
+//! See `docs/reference/sandbox.md` for the rules.
 
 mod aliases;
 mod disk;
