@@ -29,6 +29,10 @@ nav:
   - Home:
       - Overview: index.md
       - Installation: how-to/install.md
+      - Grade a node: how-to/grade-a-node.md
+      - Run a campaign: how-to/run-campaigns.md
+      - Read the tables: how-to/browse-results.md
+      - Gate CI: how-to/ci.md
   - Tutorials:
       - tutorials/counter.md
       - tutorials/raft.md
@@ -38,12 +42,9 @@ nav:
       - how-to/debug-a-failure.md
       - how-to/grade-a-class.md
       - how-to/bring-your-own-assignment.md
-      - how-to/run-campaigns.md
       - how-to/check-a-history.md
       - how-to/record-a-history.md
       - how-to/write-a-model.md
-      - how-to/ci.md
-      - how-to/browse-results.md
       - how-to/test-your-application.md
       - how-to/reproduce-a-flaky-test.md
       - how-to/test-a-server.md
@@ -81,7 +82,6 @@ nav:
       - reference/patterns.md
       - reference/suites.md
       - reference/campaigns.md
-      - reference/suite-mutation.md
       - reference/findings.md
       - reference/linux.md
       - reference/sandbox.md
@@ -94,3 +94,4 @@ nav:
       - dependencies.md
       - internals/sandbox-tests.md
       - internals/checker-mutation.md
+      - reference/suite-mutation.md
