@@ -1,6 +1,5 @@
 //! Generates a reference page for each workload, and their index.
 
-use workloads::fault::Fault;
 use workloads::suite::{ItemKind, Suite};
 use workloads::{Workload, built_in_workloads};
 
@@ -20,22 +19,7 @@ pub(crate) fn render_index() -> String {
          you set a limit on messages or latency.",
     );
 
-    let fault_rows = Fault::ALL
-        .iter()
-        .map(|fault| vec![inline_code(fault.as_str()), fault.doc().to_owned()]);
-    let faults = table(&["Fault", "Effect"], fault_rows);
-    let fault_notes = paragraph(
-        "Network faults affect only messages between nodes. Messages to and from clients are \
-         never dropped, delayed or duplicated. All faults are healed before the final reads. See \
-         [Faults](../concepts/faults.md) for details.",
-    );
-
-    format!(
-        "# Workloads\n\n{GENERATED_NOTICE}\n{workloads}\n{common_checks}\n\
-         ## Faults\n\n\
-         Pass a comma-separated list of these faults to `--nemesis`:\n\n\
-         {faults}\n{fault_notes}"
-    )
+    format!("# Workloads\n\n{GENERATED_NOTICE}\n{workloads}\n{common_checks}")
 }
 
 /// Renders the reference page of one workload, including those of the `suites` that grade it.
@@ -78,10 +62,9 @@ fn checks_section(workload: &Workload) -> String {
 /// Renders the table of requirements, with its heading.
 fn requirements_section(workload: &Workload) -> String {
     let intro = paragraph(
-        "These requirements apply under every fault that a run injects. For each requirement, the \
-         table lists the check that enforces it and a buggy node that violates it. You can run \
-         the buggy nodes with `splitbrain node`. As in every workload, nodes must also [complete \
-         nearly all requests](../../concepts/availability.md) while no fault is active.",
+        "These requirements apply under every fault that a run injects. Nodes must also [complete \
+         nearly all requests](../../concepts/availability.md) while no fault is active. \
+         `splitbrain node` runs the buggy nodes.",
     );
 
     let mut rows = Vec::new();
