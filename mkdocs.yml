@@ -29,6 +29,10 @@ nav:
   - Home:
       - Overview: index.md
       - Installation: how-to/install.md
+      - Grade a node: how-to/grade-a-node.md
+      - Run a campaign: how-to/run-campaigns.md
+      - Read the tables: how-to/browse-results.md
+      - Gate CI: how-to/ci.md
   - Tutorials:
       - tutorials/counter.md
       - tutorials/raft.md
@@ -38,15 +42,13 @@ nav:
       - how-to/debug-a-failure.md
       - how-to/grade-a-class.md
       - how-to/bring-your-own-assignment.md
-      - how-to/run-campaigns.md
       - how-to/check-a-history.md
       - how-to/record-a-history.md
       - how-to/write-a-model.md
-      - how-to/ci.md
-      - how-to/browse-results.md
       - how-to/test-your-application.md
       - how-to/reproduce-a-flaky-test.md
       - how-to/test-a-server.md
+      - how-to/test-an-http-api.md
       - how-to/power-loss.md
       - how-to/maelstrom.md
       - how-to/labrpc.md
@@ -64,20 +66,25 @@ nav:
   - Reference:
       - reference/glossary.md
       - reference/workloads.md
+      - reference/faults.md
       - reference/anomalies.md
       - reference/protocol.md
+      - reference/services.md
       - reference/programs.md
       - reference/test-commands.md
       - reference/formats.md
+      - reference/histories.md
+      - reference/debugging.md
       - reference/workload-files.md
       - reference/raft-table.md
       - reference/scenarios.md
       - reference/cluster-exercises.md
       - reference/patterns.md
       - reference/suites.md
-      - reference/suite-mutation.md
+      - reference/campaigns.md
       - reference/findings.md
       - reference/linux.md
+      - reference/sandbox.md
       - reference/zoo.md
       - reference/languages.md
   - Internals:
@@ -87,3 +94,4 @@ nav:
       - dependencies.md
       - internals/sandbox-tests.md
       - internals/checker-mutation.md
+      - reference/suite-mutation.md
