@@ -252,12 +252,12 @@ fn grades_suite_with_points_per_item() {
     assert!(document.items[1].weak);
 
     let wrong = &document.items[2];
-    insta::assert_snapshot!(wrong.note, @r#"expected line 1 of 1, echo: expected "ho", got "hi""#);
+    insta::assert_snapshot!(wrong.note, @r#"Wrong output: `echo` is "hi", expected "ho""#);
     assert_eq!(
         wrong.mismatches[0].difference,
-        "echo: expected \"ho\", got \"hi\""
+        "`echo` is \"hi\", expected \"ho\""
     );
-    assert!(wrong.details[0].contains("expected line 1"));
+    assert!(wrong.details[0].contains("expected"));
 
     assert_eq!(observer.started, ["right", "wrong", "run"]);
     assert_eq!(observer.finished, observer.started);

@@ -77,13 +77,13 @@ impl Trace {
             .filter(|op| anomaly.ops.contains(&(op.line - 1)))
             .filter_map(|op| Some((op, self.message_index(op.request?)?)))
             .collect();
-        let (Some(&(_, first)), Some(&(last_op, last))) = (requests.first(), requests.last())
-        else {
+        let Some(&(last_op, last)) = requests.last() else {
             let end = anomaly.messages.iter().max().unwrap_or(&u64::MAX);
             let ids = self.messages.iter().rev().map(|message| message.id);
             return ids.filter(|id| id <= end).take(WITHOUT_OPS).collect();
         };
 
+        let (_, first) = requests[0];
         let has_key = |message: &&Message| {
             matches!(last_op.key.as_str(), "" | "null")
                 || contains_value(&message.body, &last_op.key)

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use results::document::ItemCause;
 use results::outcome::{CommandOutcome, ResultDocument, write_class_file};
 use results::run_dir::DirLock;
 use results::{Exit, GradeDocument, RunDir, render};
@@ -340,32 +339,15 @@ fn grade_class(
     )?;
 
     let save_result = write_class_file(&grader.dir, &grader.class);
-    let needs_override = grader
-        .class
-        .not_graded()
-        .any(|submission| lacks_program(&submission.grade));
     let outcome = CommandOutcome {
         dir: grader.dir,
         document: ResultDocument::Class(grader.class),
     };
 
     let exit = reports.print_and_publish(&outcome, *format, output, settings)?;
-    if needs_override {
-        output.info(OVERRIDES_HINT);
-    }
 
     save_result?;
     Ok(executor.signal_exit().unwrap_or(exit))
-}
-
-/// Returns whether an item was not graded because no program, or more than one, was found.
-fn lacks_program(grade: &GradeDocument) -> bool {
-    grade.items.iter().any(|item| {
-        matches!(
-            item.cause,
-            ItemCause::NoProgram | ItemCause::AmbiguousProgram
-        )
-    })
 }
 
 fn print_class_plan(

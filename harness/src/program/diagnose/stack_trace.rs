@@ -110,7 +110,7 @@ fn parse_python(lines: &[&str]) -> Option<CrashInfo> {
 }
 
 /// Parses one `File` line of a Python traceback.
-fn parse_python_frame(line: &str) -> Option<Location> {
+pub(super) fn parse_python_frame(line: &str) -> Option<Location> {
     let (path, rest) = line.strip_prefix("  File \"")?.split_once("\", line ")?;
     let number = rest.split(',').next()?;
     Some(Location {

@@ -10,6 +10,8 @@ use results::document::UncaughtError;
 use results::quote::is_message_log;
 
 use super::CrashInfo;
+use super::location::is_library_path;
+use super::stack_trace::parse_python_frame;
 
 /// Limit on the lines that are kept after an announcement.
 const MAX_LINES: usize = 80;
@@ -84,8 +86,21 @@ fn parse(lines: &[String]) -> Option<UncaughtError> {
         error,
         location,
         nodes: Vec::new(),
-        trace,
+        trace: without_library_frames(trace),
     })
+}
+
+/// Removes Python's frames in libraries, each of which takes up to three lines.
+fn without_library_frames(mut trace: Vec<String>) -> Vec<String> {
+    let mut is_in_library = false;
+    trace.retain(|line| {
+        if !line.starts_with("    ") {
+            is_in_library =
+                parse_python_frame(line).is_some_and(|frame| is_library_path(&frame.path));
+        }
+        !is_in_library
+    });
+    trace
 }
 
 /// Returns the number of lines that belong to the trace. Frames are indented, and never have two

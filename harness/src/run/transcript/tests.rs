@@ -115,7 +115,7 @@ fn reports_wrong_response() {
     assert_eq!(run.result.verdict, Verdict::Invalid);
     insta::assert_snapshot!(
         run.result.note,
-        @"expected line 2 of 2, body.value: expected 5, got 3"
+        @"Wrong response to read: `value` is 3, expected 5"
     );
 }
 
@@ -206,9 +206,9 @@ fn stops_at_output_limit() {
     assert_eq!(run.termination, Termination::OutputLimitExceeded);
     insta::assert_snapshot!(
         run.result.note,
-        @"expected line 1 of 2, the line: expected \
-          {\"dest\":\"c0\",\"body\":{\"type\":\"init_ok\",\"in_reply_to\":1}}, got y (1 more \
-          missing); stopped because it wrote more than 10000 lines"
+        @r#"
+    Wrong response to init: the line is y, expected {"body":{"in_reply_to":1,"type":"init_ok",...},"dest":"c0",...} (1 more wrong or missing); stopped because it wrote more than 10000 lines
+    "#
     );
 }
 

@@ -43,7 +43,8 @@ pub(super) fn render_sequence(trace: &Trace, anomaly: &Anomaly) -> Markup {
                     @if row.event.event == JournalEvent::Send {
                         (message_row(trace, row, &lanes))
                     } @else {
-                        li.notice { (format_seconds(row.event.time_ns)) " " (row.event.description) }
+                        @let time = format_seconds(row.event.time_ns);
+                        li.notice { (time) " " (row.event.description) }
                     }
                 }
             }

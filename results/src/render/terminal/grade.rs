@@ -46,7 +46,7 @@ pub fn grade_report(grade: &GradeDocument, style: Style) -> String {
         }
         text += &style.paint(
             Tone::Faint,
-            "Use --verbose to see every failed item, and more ways to debug it.",
+            "Use --verbose for every failed item and more ways to debug.",
         );
         parts.push(text + "\n");
     }

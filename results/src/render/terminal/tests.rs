@@ -177,7 +177,7 @@ fn suggests_shrink_only_for_shrinkable_failures() {
         ..fixtures::invalid_verdict()
     };
     for (dir, argument) in [("runs/a", "runs/a"), ("my runs/a", "'my runs/a'")] {
-        let text = run_report(&in_dir(dir), PLAIN);
+        let text = full_run_report(&in_dir(dir), PLAIN);
         let footer = format!("\nShrink:   splitbrain shrink {argument}\n");
         assert!(text.ends_with(&footer), "{text}");
     }
@@ -186,7 +186,7 @@ fn suggests_shrink_only_for_shrinkable_failures() {
         fixtures::cluster_verdict(),
         in_dir("runs/a-shrunk"),
     ] {
-        assert!(!run_report(&run, PLAIN).contains("Shrink:"));
+        assert!(!full_run_report(&run, PLAIN).contains("Shrink:"));
     }
 }
 

@@ -304,7 +304,7 @@ mod tests {
         assert_eq!(result.verdict, Verdict::Invalid);
         insta::assert_snapshot!(
             result.note,
-            @"expected line 3 of 3, body.value: expected 5, got 3"
+            @"Wrong output: `value` is 3, expected 5"
         );
         assert_eq!(result.missing[0].nearest.as_ref().unwrap().line, 3);
     }
@@ -316,7 +316,7 @@ mod tests {
         let result = case(OUTPUT).check(&lines);
         insta::assert_snapshot!(
             result.note,
-            @"expected line 3 of 3, body.in_reply_to: expected 3, got 2"
+            @"Wrong output: `in_reply_to` is 2, expected 3"
         );
     }
 
@@ -326,7 +326,9 @@ mod tests {
         insta::assert_snapshot!(none.note, @"the program wrote nothing to stdout");
         assert_eq!(none.missing.len(), 3);
         let partial = case(OUTPUT).check(&correct_output()[..1]);
-        insta::assert_snapshot!(partial.note, @"expected line 2 of 3 is missing (1 more missing)");
+        insta::assert_snapshot!(partial.note, @r#"
+        Missing output: expected {"body":{"in_reply_to":2,"type":"add_ok",...},"dest":"c1","src":"n1",...} (1 more wrong or missing)
+        "#);
         assert_eq!(partial.missing[0].nearest, None);
     }
 
@@ -370,13 +372,13 @@ mod tests {
         let result = strict.check(&correct_output());
         assert_eq!(
             result.missing[0].differences[0].to_string(),
-            "body.msg_id: expected 0, got 90"
+            "`msg_id` is 90, expected 0"
         );
         let swapped = [exact[1], exact[0], exact[2]];
         let result = strict.check(&swapped);
         insta::assert_snapshot!(
             result.note,
-            @"expected line 2 of 3 appeared out of order, at line 1"
+            @"Line 1 of stdout is out of order"
         );
         assert_eq!(result.matched, 2);
     }

@@ -70,8 +70,8 @@ mod tests {
         let expected = r#"{"dest":"c1","body":{"type":"read_ok","value":5,"ts":1.5}}"#;
         let actual = r#"{"dest":"c1","body":{"type":"read_ok","value":3},"src":"n1"}"#;
         insta::assert_snapshot!(diff(expected, actual, false).join("\n"), @"
-        body.ts: expected 1.5, but it is missing
-        body.value: expected 5, got 3
+        `ts` is missing, expected 1.5
+        `value` is 3, expected 5
         ");
     }
 
@@ -80,7 +80,7 @@ mod tests {
         assert!(diff(r#"{"a":[1,2]}"#, r#"{"a":[1.0,2e0],"b":1}"#, false).is_empty());
         assert_eq!(
             diff(r#"{"a":[1]}"#, r#"{"a":[1,2]}"#, false),
-            ["a: expected [1], got [1,2]"]
+            ["`a` must not include 2"]
         );
         // Objects inside a list may not have extra fields either.
         let more = diff(r#"{"a":[{"x":1}]}"#, r#"{"a":[{"x":1,"y":2}]}"#, false);
@@ -92,10 +92,7 @@ mod tests {
         let expected = r#"{"body":{"in_reply_to":1,"msg_id":0}}"#;
         let actual = r#"{"body":{"in_reply_to":1,"msg_id":7}}"#;
         assert!(diff(expected, actual, false).is_empty());
-        assert_eq!(
-            diff(expected, actual, true),
-            ["body.msg_id: expected 0, got 7"]
-        );
+        assert_eq!(diff(expected, actual, true), ["`msg_id` is 7, expected 0"]);
 
         // The same holds for a body without an envelope.
         let expected = r#"{"in_reply_to":1,"msg_id":0}"#;
@@ -118,7 +115,7 @@ mod tests {
         assert!(diff(expected, &message(5), true).is_empty());
         assert_eq!(
             diff(expected, &message(3), false),
-            ["value: expected 5, got 3"]
+            ["`value` is 3, expected 5"]
         );
         // A line that is not a message may have its own `body` field.
         let page = r#"{"status":200,"body":{"status":404}}"#;
@@ -129,11 +126,11 @@ mod tests {
     fn object_does_not_match_other_types() {
         insta::assert_snapshot!(
             diff("{}", "[]", false).join("\n"),
-            @"the line: expected {}, got []"
+            @"the line is [], expected {...}"
         );
         insta::assert_snapshot!(
             diff(r#"{"body":{}}"#, r#"{"body":null}"#, false).join("\n"),
-            @"body: expected {}, got null"
+            @"`body` is null, expected {...}"
         );
     }
 }

@@ -154,14 +154,12 @@ mod tests {
         let result = case.check(&[actual]);
         let rendered = render_side_by_side(&result, 80).join("\n");
         insta::assert_snapshot!(rendered, @r#"
-                            expected line 1                line 1 of stdout
+                            expected                       actual (line 1 of stdout)
           body.in_reply_to  3                              3
           body.type         "read_ok"                      "read_ok"
         ! body.value        5                              3
           dest              "c1"                           "c1"
           src               "n1"                           "n1"
-          full line:
-            {"src":"n1","dest":"c1","body":{"type":"read_ok","in_reply_to":3,"value":3}}
         "#);
     }
 
@@ -193,7 +191,7 @@ mod tests {
         let case = Case::parse("", "ready").expect("the case is valid");
         let lines = render_side_by_side(&case.check::<&str>(&[]), 80);
         insta::assert_snapshot!(lines.join("\n"), @"
-        expected line 1 (no similar line in the output):
+        Expected, but not in the output:
             ready
         ");
     }

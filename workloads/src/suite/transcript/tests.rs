@@ -30,7 +30,7 @@ fn variable_is_captured_compared_and_substituted() {
     );
     insta::assert_snapshot!(
         case.check(&[first, r#"{"in_reply_to":2,"v":7}"#]).note,
-        @"expected line 2 of 2, v: expected {_: > id} (id is 7), got 7"
+        @"Wrong output: `v` is 7, expected a value that is greater than 7"
     );
 }
 
@@ -74,11 +74,13 @@ fn checks_counted_and_forbidden_lines() {
     };
 
     assert_eq!(note(&[1, 5, 1]), "");
-    insta::assert_snapshot!(note(&[1]), @r#"expected 2 to 3 lines matching {"n":1}, got 1"#);
-    insta::assert_snapshot!(note(&[1; 4]), @r#"expected 2 to 3 lines matching {"n":1}, got 4"#);
+    insta::assert_snapshot!(note(&[1]), @r#"expected 2 to 3 lines matching {"n":1,...}, got 1"#);
+    insta::assert_snapshot!(note(&[1; 4]), @r#"expected 2 to 3 lines matching {"n":1,...}, got 4"#);
     insta::assert_snapshot!(
         note(&[1, 1, 6]),
-        @r#"line 3 of stdout, `{"n":6}`, matches the forbidden pattern {"n":"{x: > 5}"}"#
+        @r#"
+    line 3 of stdout, `{"n":6}`, matches the forbidden pattern {"n":a value that is greater than 5,...}
+    "#
     );
 }
 
