@@ -6,7 +6,7 @@ use checker::Verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::grade::{GradeDocument, ItemResult};
+use super::{GradeDocument, ItemResult};
 
 /// The length at which directory names are shortened. File systems allow 255 bytes.
 const MAX_DIR_NAME_BYTES: usize = 200;

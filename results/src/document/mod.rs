@@ -11,6 +11,7 @@ mod conclusion;
 mod environment;
 mod evidence;
 mod grade;
+mod item;
 mod item_cause;
 mod multi_run;
 mod sandbox_info;
@@ -33,7 +34,8 @@ pub use evidence::{
     Evidence, EvidenceCompletion, EvidenceEvent, EvidenceMessage, EvidenceOp, NodeStacks, Setup,
     StderrExcerpt, ThreadStack, TrafficSummary,
 };
-pub use grade::{GradeDocument, ItemResult, Mismatch};
+pub use grade::GradeDocument;
+pub use item::{ItemResult, Mismatch};
 pub use item_cause::ItemCause;
 pub use multi_run::{FailingTest, MultiRunDocument, NEEDED_STALLS_STAT};
 pub use sandbox_info::{SandboxInfo, SandboxLevel};
