@@ -74,7 +74,7 @@ debug: ## Build target/debug/splitbrain, which compiles faster and runs more slo
 	@.ci/setup build
 	@$(CARGO) build --locked --workspace --bin splitbrain --test skip_list
 
-demo: debug ## Grade a correct and a broken counter, and show both tables
+demo: debug ## Grade a correct and a broken node for each of the five exercises
 	@.ci/demo target/debug/splitbrain
 
 bench: build ## Fail if the release binary is slower than before the latest change (BASE=commit)
