@@ -144,8 +144,30 @@ pub(super) fn find_missed_write(
     rule: VisibilityRule,
     budget: &Budget<'_>,
 ) -> Result<Option<MissedWrite>, Exhausted> {
-    let suspects = find_suspects(txns, view, &order, rule.level, budget);
-    let reads = suspects.as_ref().unwrap_or(&txns.reads);
+    if let Some(suspects) = find_suspects(txns, view, &order, rule.level, budget) {
+        if suspects.is_empty() {
+            return Ok(None);
+        }
+        let missed_write = search_reads(&suspects, txns, view, order.clone(), rule, budget)?;
+        debug_assert!(missed_write.is_some(), "the suspects violate the level");
+        if missed_write.is_some() {
+            return Ok(missed_write);
+        }
+    }
+
+    // Suspects that turn out to be consistent say nothing about the other reads.
+    search_reads(&txns.reads, txns, view, order, rule, budget)
+}
+
+/// Like [`find_missed_write`], but considers only the given `reads`.
+fn search_reads(
+    reads: &[Read],
+    txns: &Transactions<'_>,
+    view: View<'_>,
+    order: NodeOrder,
+    rule: VisibilityRule,
+    budget: &Budget<'_>,
+) -> Result<Option<MissedWrite>, Exhausted> {
     if reads.is_empty() {
         return Ok(None);
     }
@@ -193,7 +215,6 @@ pub(super) fn find_missed_write(
         }
 
         if obligations.len() == previous_count {
-            debug_assert!(suspects.is_none(), "the suspects violate the level");
             return Ok(None);
         }
         (budget.on_progress)(format_args!(
