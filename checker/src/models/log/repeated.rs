@@ -71,24 +71,12 @@ pub(super) struct LogGuide<'a, V> {
 impl<'a, V: Copy + Eq + Hash> LogGuide<'a, V> {
     pub(super) fn new(ops: &'a [TimedOp<LogOp<V>>]) -> Self {
         let mut observed = FxHashMap::default();
-        let mut longest_read: &[V] = &[];
-        for timed in ops {
-            match &timed.op {
-                LogOp::Append {
-                    value,
-                    offset: Some(offset),
-                }
-                | LogOp::Poll {
-                    offset,
-                    value: Some(value),
-                } => {
-                    observed.insert(*offset as usize, *value);
-                }
-                LogOp::Read(values) if values.len() > longest_read.len() => longest_read = values,
-                _ => {}
-            }
+        for (offset, value) in ops.iter().filter_map(|timed| timed.op.observed_entry()) {
+            observed.insert(offset as usize, value);
         }
-        observed.extend(longest_read.iter().copied().enumerate());
+        if let Some((_, values)) = fast_path::find_longest_read(ops) {
+            observed.extend(values.iter().copied().enumerate());
+        }
 
         let mut unobserved_counts = FxHashMap::default();
         for value in ops.iter().filter_map(appended_value) {

@@ -33,6 +33,17 @@ pub enum LogOp<V> {
     },
 }
 
+impl<V: Copy> LogOp<V> {
+    /// Returns the offset and the value of an append or a poll, if it shows both.
+    pub(super) fn observed_entry(&self) -> Option<(u32, V)> {
+        match *self {
+            Self::Append { value, offset } => Some((offset?, value)),
+            Self::Poll { offset, value } => Some((offset, value?)),
+            Self::Read(_) => None,
+        }
+    }
+}
+
 impl<V: Copy + Eq + Hash> Model for Log<V> {
     type Op = LogOp<V>;
     type State = Vec<V>;

@@ -74,6 +74,21 @@ fn completed_ops<O>(ops: &[TimedOp<O>]) -> impl Iterator<Item = (u32, &TimedOp<O
         .filter(|(_, timed)| !timed.is_indeterminate())
 }
 
+/// Returns the index and the values of the first longest read, unless no read returned a value.
+pub(super) fn find_longest_read<V>(ops: &[TimedOp<LogOp<V>>]) -> Option<(u32, &[V])> {
+    let mut longest_read = None;
+    let mut longest_values: &[V] = &[];
+    for (id, timed) in completed_ops(ops) {
+        if let LogOp::Read(values) = &timed.op
+            && values.len() > longest_values.len()
+        {
+            longest_read = Some(id);
+            longest_values = values;
+        }
+    }
+    Some((longest_read?, longest_values))
+}
+
 /// Returns a linearization in which every operation takes effect as early as possible.
 fn linearize<V>(ops: &[TimedOp<LogOp<V>>], offsets: &OffsetMap) -> Vec<u32> {
     // Appends have odd ranks, and the reads and polls between them have even ranks.

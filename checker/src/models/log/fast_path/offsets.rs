@@ -4,8 +4,8 @@ use std::hash::Hash;
 
 use rustc_hash::FxHashMap;
 
-use super::completed_ops;
 use super::contradiction::{Contradiction, Observation, Occupant};
+use super::{completed_ops, find_longest_read};
 use crate::history::TimedOp;
 use crate::models::log::spec::LogOp;
 
@@ -63,42 +63,22 @@ impl OffsetMap {
             None => Err(Contradiction::ThinAirRead { by }),
         };
 
-        let mut longest_read = NONE;
-        let mut longest_values: &[V] = &[];
-        for (id, timed) in completed_ops(ops) {
-            if let LogOp::Read(values) = &timed.op
-                && values.len() > longest_values.len()
-            {
-                longest_read = id;
-                longest_values = values;
-            }
-        }
+        let (longest_read, longest_values) = find_longest_read(ops).unwrap_or((NONE, &[]));
         for (offset, value) in (0..).zip(longest_values) {
             let append = find_append(value, longest_read)?;
             self.record(append, offset, longest_read)?;
         }
 
         for (id, timed) in completed_ops(ops) {
-            match &timed.op {
-                LogOp::Append {
-                    value,
-                    offset: Some(offset),
-                }
-                | LogOp::Poll {
-                    offset,
-                    value: Some(value),
-                } => {
-                    let append = find_append(value, id)?;
-                    self.record(append, *offset, id)?;
-                }
-                LogOp::Append { .. } | LogOp::Poll { .. } => {}
-                LogOp::Read(values) => {
-                    for (value, expected) in values.iter().zip(longest_values) {
-                        if value != expected {
-                            let appends = [find_append(value, id)?, find_append(expected, id)?];
-                            let reads = [id, longest_read];
-                            return Err(Contradiction::LongFork { reads, appends });
-                        }
+            if let Some((offset, value)) = timed.op.observed_entry() {
+                let append = find_append(&value, id)?;
+                self.record(append, offset, id)?;
+            } else if let LogOp::Read(values) = &timed.op {
+                for (value, expected) in values.iter().zip(longest_values) {
+                    if value != expected {
+                        let appends = [find_append(value, id)?, find_append(expected, id)?];
+                        let reads = [id, longest_read];
+                        return Err(Contradiction::LongFork { reads, appends });
                     }
                 }
             }
