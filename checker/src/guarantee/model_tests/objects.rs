@@ -24,6 +24,17 @@ fn queue_lost_value() {
 }
 
 #[test]
+fn deque_value_that_was_passed_over_is_not_lost() {
+    // Only a long history is checked as a queue.
+    let pushes: String = (1..=70)
+        .map(|value| format!("|- push_back {value} -| "))
+        .collect();
+    let diagram = format!("0: {pushes} |- pop_front null = 2 -| |- peek_front null = 1 -|");
+    let explanation = explain(ModelKind::Deque, &diagram);
+    assert!(explanation.starts_with("out-of-order:"), "{explanation}");
+}
+
+#[test]
 fn queue_missed_value() {
     insta::assert_snapshot!(explain(ModelKind::FifoQueue, "
         0: |- enqueue 1 -|                        |- dequeue 1 -|

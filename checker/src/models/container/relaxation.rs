@@ -12,6 +12,7 @@ use super::spec::{ContainerOp, Discipline};
 use crate::history::{TimedOp, Val};
 use crate::linearizability::fast_path::relaxation::{find_relaxed_violation, repeated_values};
 use crate::linearizability::fast_path::{FastPathResult, Witness};
+use crate::report::AnomalyKind;
 
 /// Finds a violation among the values that were put at most once.
 pub(super) fn find_violation<V: Copy + Ord + Hash>(
@@ -77,10 +78,16 @@ fn find_on_route(
     } else {
         Discipline::Fifo
     };
-    find_in_projection(ops, discipline, &|op| match op {
+    let mut witness = find_in_projection(ops, discipline, &|op| match op {
         DequeOp::Peek(end, _) if end != exit => false,
         _ => op.action().value().is_none_or(is_on_route),
-    })
+    })?;
+
+    // A value that was passed over and never popped may still be in the deque.
+    if witness.kind == AnomalyKind::LostValue {
+        witness.kind = AnomalyKind::OutOfOrder;
+    }
+    Some(witness)
 }
 
 fn find_in_projection(
