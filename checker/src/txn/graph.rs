@@ -67,6 +67,21 @@ pub(super) struct SessionNeighbors {
     pub(super) next: TxnId,
 }
 
+/// A numbering of the sessions.
+pub(super) struct Sessions {
+    /// The session of each transaction, or [`NONE`] if it may not have committed.
+    numbers: Vec<u32>,
+    pub(super) count: usize,
+}
+
+impl Sessions {
+    /// Returns the session of a committed transaction, and `None` for any other or for a hub.
+    pub(super) fn get(&self, txn: TxnId) -> Option<usize> {
+        let number = *self.numbers.get(txn as usize)?;
+        (number != NONE).then_some(number as usize)
+    }
+}
+
 /// The links of a transaction in [`DependencyGraph::completed_before`]. Each may be [`NONE`].
 #[derive(Clone)]
 pub(super) struct CompletionLinks {
@@ -218,6 +233,21 @@ impl DependencyGraph {
             }
             previous = Some(writer);
         }
+    }
+
+    /// Numbers the paths that session order forms among the committed transactions.
+    pub(super) fn number_sessions(&self, txns: &Transactions<'_>) -> Sessions {
+        let mut numbers = vec![NONE; self.session.len()];
+        let mut count = 0;
+        for (txn, neighbors) in self.session.iter().enumerate() {
+            if neighbors.previous != NONE {
+                numbers[txn] = numbers[neighbors.previous as usize];
+            } else if txns.is_committed[txn] {
+                numbers[txn] = count as u32;
+                count += 1;
+            }
+        }
+        Sessions { numbers, count }
     }
 
     fn add_sessions_and_real_time(&mut self, txns: &Transactions<'_>) {

@@ -7,7 +7,7 @@
 use std::ops::Range;
 
 use super::adjacency::Adjacency;
-use super::graph::Link;
+use super::graph::{Link, Sessions};
 use super::order::NodeOrder;
 use super::transactions::{NONE, Read, Transactions, TxnId};
 use super::view::{View, owner, start};
@@ -157,7 +157,7 @@ impl Saturation<'_> {
             .map(|key| clocks.group_writers(key, txns))
             .collect();
 
-        let empty_past = vec![0; clocks.width];
+        let empty_past = vec![0; clocks.sessions.count];
         for (index, read) in txns.reads.iter().enumerate() {
             let past = clocks.past(read.txn);
             // The writes in the past of the source precede it already.
@@ -200,10 +200,7 @@ fn for_each_match(keys: &[u32], reads: &[(u32, usize)], mut visit: impl FnMut(us
 
 /// The vector clocks of all transactions.
 struct Clocks {
-    /// The session of each committed transaction.
-    sessions: Vec<usize>,
-    /// The number of sessions.
-    width: usize,
+    sessions: Sessions,
     entries: Vec<TxnId>,
 }
 
@@ -218,15 +215,10 @@ impl Clocks {
         let mut committed: Vec<_> = (0..txns.len())
             .filter(|txn| txns.is_committed[*txn as usize])
             .collect();
-        let mut sessions = vec![0; txns.len() as usize];
-        let mut width = 0;
-        for &txn in &committed {
-            let previous = view.graph.session[txn as usize].previous;
-            sessions[txn as usize] = sessions.get(previous as usize).copied().unwrap_or(width);
-            width += usize::from(previous == NONE);
-        }
+        let sessions = view.graph.number_sessions(txns);
+        let width = sessions.count;
 
-        let len = width * sessions.len();
+        let len = width * txns.len() as usize;
         let steps = ((len + width * txns.reads.len()) / ENTRIES_PER_STEP) as u64;
         let is_affordable = len * size_of::<TxnId>() <= budget.memory_bytes / 2
             && steps <= budget.remaining_steps() / 2;
@@ -236,7 +228,6 @@ impl Clocks {
 
         let mut clocks = Self {
             sessions,
-            width,
             entries: vec![0; len],
         };
         committed.sort_unstable_by_key(|txn| order.positions[start(*txn) as usize]);
@@ -250,9 +241,13 @@ impl Clocks {
         Some(clocks)
     }
 
+    fn session(&self, txn: TxnId) -> usize {
+        self.sessions.get(txn).expect("the transaction committed")
+    }
+
     fn range(&self, txn: TxnId) -> Range<usize> {
-        let start = txn as usize * self.width;
-        start..start + self.width
+        let start = txn as usize * self.sessions.count;
+        start..start + self.sessions.count
     }
 
     /// Returns for each session the bound below which its transactions causally precede `txn`.
@@ -262,7 +257,7 @@ impl Clocks {
 
     /// Adds `earlier` and its past to the past of `later`.
     fn merge(&mut self, earlier: TxnId, later: TxnId) {
-        let session = self.sessions[earlier as usize];
+        let session = self.session(earlier);
         if earlier < self.past(later)[session] {
             return;
         }
@@ -280,7 +275,7 @@ impl Clocks {
 
     /// Returns each session that wrote a key, with its writers in ascending order.
     fn group_writers(&self, key: u32, txns: &Transactions<'_>) -> Vec<(usize, Vec<TxnId>)> {
-        let session = |txn: &TxnId| self.sessions[*txn as usize];
+        let session = |txn: &TxnId| self.session(*txn);
         let mut writers: Vec<_> = txns
             .writes_to(key)
             .filter_map(|id| txns.committed_writer(id))
