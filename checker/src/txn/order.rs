@@ -225,6 +225,20 @@ impl<'a> IncrementalOrder<'a> {
         self.positions[node as usize]
     }
 
+    /// Returns all nodes in topological order.
+    pub(super) fn nodes(&self) -> &[Node] {
+        &self.nodes
+    }
+
+    /// Calls `visit` with the source of each known or added edge into `node`.
+    pub(super) fn predecessors(&self, node: Node, mut visit: impl FnMut(Node)) {
+        self.view
+            .predecessors(node, |predecessor, _| visit(predecessor));
+        for edge in self.added.get(&node).into_iter().flatten() {
+            visit(edge.from);
+        }
+    }
+
     /// Returns whether the nodes of a transaction may have passed any other since `revision`.
     pub(super) fn has_moved(&self, txn: TxnId, revision: u32) -> bool {
         revision == u32::MAX || self.moved_in[txn as usize] > revision

@@ -135,6 +135,10 @@ pub(super) fn unsplit(node: Node) -> Node {
     }
 }
 
+pub(super) fn is_time(node: Node) -> bool {
+    node % NODES_PER_TXN == TIME
+}
+
 fn time(txn: TxnId) -> Node {
     txn * NODES_PER_TXN + TIME
 }

@@ -4,13 +4,15 @@
 //! solver keeps a topological order, and orders the chains by it. Only if the edges between two
 //! neighboring chains point backwards does it assume an order for them. If that closes a cycle, it
 //! reverses the latest decision that the cycle depends on, and keeps all unrelated decisions
-//! (Ginsberg, "Dynamic Backtracking", 1993).
+//! (Ginsberg, "Dynamic Backtracking", 1993). If that takes long, [`pruning`] narrows the choices.
 //!
 //! This draws every sound conclusion from the view's edges. For example, real-time order determines
 //! the order of two writes exactly at the levels that include real-time edges.
 
 mod chains;
 mod obligations;
+mod pruning;
+mod reachability;
 mod sources;
 
 use rustc_hash::FxHashMap;
@@ -22,11 +24,12 @@ use super::order::{AssumedEdge, IncrementalOrder, NodeOrder};
 use super::proof::{Assumption, Claim, Contradiction, Refutation};
 use super::transactions::{INITIAL, NONE, Transactions, TxnId, WriteId};
 use super::versions::VersionOrder;
-use super::view::{Isolation, View, start};
+use super::view::{Isolation, Node, View, start};
 use super::visibility::VisibilityRule;
 use crate::budget::{Budget, Exhausted};
 use crate::level::Level;
 use chains::PlacedChain;
+use pruning::Pruning;
 
 /// The number of assumptions between two progress reports.
 const PROGRESS_INTERVAL: u32 = 1024;
@@ -54,67 +57,9 @@ pub(super) fn solve(
     order: NodeOrder,
     budget: &Budget<'_>,
 ) -> Result<(), Failure> {
-    let mut solver = Solver {
-        txns,
-        view,
-        level,
-        ignores_ambiguity,
-        budget,
-        order: IncrementalOrder::new(view, order),
-        readers: index_readers(txns, view),
-        dependents: FxHashMap::default(),
-        neighbors: FxHashMap::default(),
-        overwrites: FxHashMap::default(),
-        final_writes: FxHashMap::default(),
-        assumptions: Vec::new(),
-        bytes: 0,
-    };
-
-    // The variants of read committed require only that each read has a source.
-    if view.rules.isolation == Isolation::Committed && view.rules.level().implies(level) {
-        return solver.choose_sources();
-    }
-
-    let has_obligations = view.rules.isolation < Isolation::Snapshot && !ignores_ambiguity;
-    if has_obligations {
-        for (id, write) in (0..).zip(&txns.writes).filter(|(_, write)| write.is_final) {
-            solver.final_writes.insert((write.txn, write.key), id);
-        }
-    }
-
-    // The visibility levels allow lost updates, so they may break chains.
-    let keeps_chains = VisibilityRule::of(level).is_none();
-    let mut keys: Vec<_> = versions
-        .keys
-        .iter()
-        .filter(|key| keeps_chains && !key.others.is_empty())
-        .map(|key| {
-            let place = |chain| PlacedChain::new(chain, txns);
-            (
-                key.initial,
-                Vec::from_iter(key.others.iter().copied().map(place)),
-            )
-        })
-        .collect();
-
-    // A new assumption can move any node, so repeat until a pass needs none.
-    loop {
-        let previous_count = solver.assumptions.len();
-        for (initial, chains) in &mut keys {
-            solver.order_key(*initial, chains)?;
-        }
-        if view.rules.isolation >= Isolation::Snapshot {
-            solver.place_ambiguous_reads()?;
-        } else if has_obligations {
-            solver.meet_obligations()?;
-        } else if level == Level::ConsistentView {
-            solver.probe_reads(versions)?;
-        }
-
-        if solver.assumptions.len() == previous_count {
-            return Ok(());
-        }
-    }
+    let mut solver = Solver::new(txns, level, ignores_ambiguity, view, order, budget);
+    solver.pruning = solver.plan_pruning(versions);
+    solver.search(versions)
 }
 
 fn index_readers(txns: &Transactions<'_>, view: View<'_>) -> Adjacency<TxnId> {
@@ -147,12 +92,107 @@ struct Solver<'a> {
     dependents: FxHashMap<u32, Vec<u32>>,
     /// The approximate size of the assumptions and their edges.
     bytes: usize,
+    spent_steps: u64,
+    /// `None` if pruning does not apply, or has run.
+    pruning: Option<Pruning>,
+    /// The sources that pruning has left for each ambiguous read. Empty without pruning.
+    remaining_sources: Vec<Vec<WriteId>>,
 }
 
-impl Solver<'_> {
+impl<'a> Solver<'a> {
+    fn new(
+        txns: &'a Transactions<'a>,
+        level: Level,
+        ignores_ambiguity: bool,
+        view: View<'a>,
+        order: NodeOrder,
+        budget: &'a Budget<'a>,
+    ) -> Self {
+        Self {
+            txns,
+            view,
+            level,
+            ignores_ambiguity,
+            budget,
+            order: IncrementalOrder::new(view, order),
+            readers: index_readers(txns, view),
+            dependents: FxHashMap::default(),
+            neighbors: FxHashMap::default(),
+            overwrites: FxHashMap::default(),
+            final_writes: FxHashMap::default(),
+            assumptions: Vec::new(),
+            bytes: 0,
+            spent_steps: 0,
+            pruning: None,
+            remaining_sources: Vec::new(),
+        }
+    }
+
+    /// Makes assumptions until the order satisfies all constraints.
+    fn search(&mut self, versions: &VersionOrder) -> Result<(), Failure> {
+        let txns = self.txns;
+        let view = self.view;
+        let level = self.level;
+
+        // The variants of read committed require only that each read has a source.
+        if view.rules.isolation == Isolation::Committed && view.rules.level().implies(level) {
+            return self.choose_sources();
+        }
+
+        let has_obligations = view.rules.isolation < Isolation::Snapshot && !self.ignores_ambiguity;
+        if has_obligations {
+            for (id, write) in (0..).zip(&txns.writes).filter(|(_, write)| write.is_final) {
+                self.final_writes.insert((write.txn, write.key), id);
+            }
+        }
+
+        // The visibility levels allow lost updates, so they may break chains.
+        let keeps_chains = VisibilityRule::of(level).is_none();
+        let mut keys: Vec<_> = versions
+            .keys
+            .iter()
+            .filter(|key| keeps_chains && !key.others.is_empty())
+            .map(|key| {
+                let place = |chain| PlacedChain::new(chain, txns);
+                (
+                    key.initial,
+                    Vec::from_iter(key.others.iter().copied().map(place)),
+                )
+            })
+            .collect();
+
+        // A new assumption can move any node, so repeat until a pass needs none.
+        loop {
+            let previous_count = self.assumptions.len();
+            for (initial, chains) in &mut keys {
+                self.order_key(*initial, chains)?;
+            }
+            if view.rules.isolation >= Isolation::Snapshot {
+                self.place_ambiguous_reads()?;
+            } else if has_obligations {
+                self.meet_obligations()?;
+            } else if level == Level::ConsistentView {
+                self.probe_reads(versions)?;
+            }
+
+            if self.assumptions.len() == previous_count {
+                return Ok(());
+            }
+            if self.is_pruning_due() {
+                let has_order = self.search_with_pruning(versions)?;
+                if has_order {
+                    return Ok(());
+                }
+            }
+        }
+    }
+
+    fn commit_node(&self, write: WriteId) -> Node {
+        self.view.commit(self.txns.write(write).txn)
+    }
+
     fn commit_position(&self, write: WriteId) -> u32 {
-        let writer = self.txns.write(write).txn;
-        self.order.position(self.view.commit(writer))
+        self.order.position(self.commit_node(write))
     }
 
     /// Returns the edges that follow from a claim.
@@ -311,6 +351,7 @@ impl Solver<'_> {
 
     fn spend(&mut self, steps: u64) -> Result<(), Failure> {
         let total_steps = steps + self.order.take_steps();
+        self.spent_steps += total_steps;
         match self.budget.spend(total_steps, self.bytes) {
             Some(resource) => Err(Failure::Exhausted(resource)),
             None => Ok(()),

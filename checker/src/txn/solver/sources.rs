@@ -55,6 +55,10 @@ impl Solver<'_> {
             };
             if !is_explained {
                 self.explain_miss(index, latest)?;
+                // One pass can cost far more than pruning.
+                if self.is_pruning_due() {
+                    break;
+                }
             }
         }
         self.spend(txns.ambiguous_reads.len() as u64)
@@ -82,9 +86,11 @@ impl Solver<'_> {
                 || write == INITIAL
                 || txns.writer_op(*source).ret > txns.writer_op(write).call
         };
+        let remaining = self.remaining_sources.get(index as usize);
         let mut sources: Vec<Option<WriteId>> = txns
             .possible_sources(ambiguous)
             .filter(may_follow_write)
+            .filter(|source| remaining.is_none_or(|sources| sources.binary_search(source).is_ok()))
             .map(Some)
             .collect();
 

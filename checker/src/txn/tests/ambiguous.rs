@@ -1,19 +1,20 @@
 //! Histories with deletes and repeated values.
 
 use rand::{RngExt, SeedableRng};
+use serde_json::json;
 
-use super::check;
 use super::oracle::{KEYS, count_variants, satisfied_levels};
 use super::store::{
     Reads, Step, Store, Txn, add_deletes, add_repetitions, map_values, small_history, to_history,
 };
 use super::textbook::history;
+use super::{check, check_with_step_limit};
 use crate::budget::Budget;
-use crate::history::EventKind;
+use crate::history::{EventKind, History, read_json_lines};
 use crate::level::Level;
 use crate::models::{ModelKind, Settings};
 use crate::report::{AnomalyKind, Verdict};
-use crate::testing::oracle::{SeededRng, for_every_nth_case};
+use crate::testing::oracle::{SeededRng, for_every_nth_case, one_in};
 
 #[test]
 fn stores_with_deletes_satisfy_their_weak_levels() {
@@ -246,4 +247,47 @@ fn stores_of_five_values_get_a_prompt_verdict() {
 
         assert!(steps < 20_000_000, "{model:?} {reads:?}: {steps}");
     }
+}
+
+/// Runs transactions one at a time, and lists them by session, without any times.
+fn simulate_sessions() -> History {
+    let txn_count = 1000;
+    let key_count = 200;
+    let session_count = 15;
+    let value_count: usize = 12;
+
+    let mut random = SeededRng::seed_from_u64(1);
+    let mut registers = vec![None; key_count];
+    let mut sessions = vec![String::new(); session_count];
+    for _ in 0..txn_count {
+        let mut steps = Vec::new();
+        for _ in 0..8 {
+            let key = random.random_range(0..key_count);
+            if one_in(&mut random, 2) {
+                steps.push(json!(["r", key, registers[key]]));
+            } else {
+                registers[key] = Some(random.random_range(0..value_count));
+                steps.push(json!(["w", key, registers[key]]));
+            }
+        }
+
+        let process = random.random_range(0..session_count);
+        let event = json!({"process": process, "type": "ok", "f": "txn", "value": steps});
+        sessions[process] += &(event.to_string() + "\n");
+    }
+
+    let (history, error) = read_json_lines(sessions.concat().as_bytes());
+    assert_eq!(error, None);
+    history
+}
+
+/// Without pruning, 100 million steps are not enough.
+#[test]
+fn repeated_values_need_no_real_time() {
+    let history = simulate_sessions();
+    let level = Level::StrongSessionSerializable;
+
+    let report = check_with_step_limit(ModelKind::RwRegister, level, &history, 10_000_000);
+
+    assert_eq!(report.verdict(), Verdict::Valid, "{report}");
 }
