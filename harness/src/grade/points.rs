@@ -269,8 +269,8 @@ fn valid_run_note(run: &VerdictDocument) -> String {
             summaries.push(check.summary.clone());
         }
     }
-    if run.level == DeterminismLevel::Virtual {
-        let reasons = run.level_reasons.join("; ");
+    if run.determinism == DeterminismLevel::Virtual {
+        let reasons = run.determinism_reasons.join("; ");
         summaries.push(format!("Note: a replay may differ. {reasons}."));
     }
     summaries.join(" ")

@@ -30,10 +30,10 @@ pub(super) struct Builds<'a> {
 
 impl<'a> Builds<'a> {
     /// Returns the reasons why the builds may have another result on another machine.
-    pub(super) fn level_reasons(&self) -> BTreeSet<String> {
+    pub(super) fn determinism_reasons(&self) -> BTreeSet<String> {
         self.scenario
             .as_ref()
-            .map(Preparation::level_reasons)
+            .map(Preparation::determinism_reasons)
             .unwrap_or_default()
     }
 

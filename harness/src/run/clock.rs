@@ -35,8 +35,8 @@ pub(super) enum SelectedClock {
 #[derive(Debug, Clone)]
 pub(super) struct Reproducibility {
     pub(super) mode: TimeMode,
-    pub(super) level: DeterminismLevel,
-    pub(super) level_reasons: Vec<String>,
+    pub(super) determinism: DeterminismLevel,
+    pub(super) determinism_reasons: Vec<String>,
     pub(super) warnings: Vec<String>,
     pub(super) virtual_s: Option<f64>,
 }
@@ -116,8 +116,8 @@ impl Reproducibility {
 
         Self {
             mode: TimeMode::Real,
-            level: DeterminismLevel::Real,
-            level_reasons: vec![reason],
+            determinism: DeterminismLevel::Real,
+            determinism_reasons: vec![reason],
             warnings,
             virtual_s: None,
         }
@@ -128,12 +128,12 @@ impl Reproducibility {
         let describe = |impact| describe_diagnostics(world, plan, impact);
         Self {
             mode: TimeMode::Virtual,
-            level: match world.determinism() {
+            determinism: match world.determinism() {
                 vtime::Determinism::Exact => DeterminismLevel::Exact,
                 vtime::Determinism::Virtual => DeterminismLevel::Virtual,
                 vtime::Determinism::Real => DeterminismLevel::Real,
             },
-            level_reasons: describe(Impact::Nondeterminism),
+            determinism_reasons: describe(Impact::Nondeterminism),
             warnings: [Impact::Refusal, Impact::Difference].map(describe).concat(),
             virtual_s: Some(world.now_ns() as f64 / 1e9),
         }
@@ -141,9 +141,9 @@ impl Reproducibility {
 
     /// Adds sources of nondeterminism from before the run.
     pub(super) fn with_reasons(mut self, reasons: impl IntoIterator<Item = String>) -> Self {
-        self.level_reasons.extend(reasons);
-        if self.level == DeterminismLevel::Exact && !self.level_reasons.is_empty() {
-            self.level = DeterminismLevel::Virtual;
+        self.determinism_reasons.extend(reasons);
+        if self.determinism == DeterminismLevel::Exact && !self.determinism_reasons.is_empty() {
+            self.determinism = DeterminismLevel::Virtual;
         }
         self
     }

@@ -55,7 +55,7 @@ pub(super) fn write_verdict(
     run.warnings.extend(run.hints);
 
     let is_complete = base.is_complete() && base.circumstances.error.is_none();
-    let replayable = run.reproducibility.level == DeterminismLevel::Exact && is_complete;
+    let replayable = run.reproducibility.determinism == DeterminismLevel::Exact && is_complete;
     let has_network = plan.layout.has_network && run.reproducibility.mode == TimeMode::Real;
     // A failed start ends every run.
     let milestones = &run.outcome.milestones;
@@ -72,8 +72,8 @@ pub(super) fn write_verdict(
         },
         seed: plan.seed.to_string(),
         time_mode: run.reproducibility.mode,
-        level: run.reproducibility.level,
-        level_reasons: run.reproducibility.level_reasons,
+        determinism: run.reproducibility.determinism,
+        determinism_reasons: run.reproducibility.determinism_reasons,
         warnings: run.warnings,
         confinement: crate::program::sandbox_policy::current_sandbox_info(has_network, settings),
         replayable,

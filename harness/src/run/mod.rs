@@ -258,7 +258,7 @@ async fn execute(
     // Builds come first, because selecting virtual time ties this process to one CPU.
     let builds = Builds::run(plan, scenario, program, clock, stop, settings).await?;
 
-    let level_reasons = builds.level_reasons();
+    let determinism_reasons = builds.determinism_reasons();
     let mut cause = builds.stop_reason;
     let selected_clock = select_clock(clock, plan, scenario)?;
 
@@ -317,7 +317,7 @@ async fn execute(
         warnings: builds.warnings,
         stacks: probes.stacks.take(),
         switches: probes.switches.clone(),
-        reproducibility: host.reproducibility(plan).with_reasons(level_reasons),
+        reproducibility: host.reproducibility(plan).with_reasons(determinism_reasons),
     };
 
     let mut verdict =

@@ -86,9 +86,9 @@ pub(super) async fn verify_determinism(
 
     let mut verdict = with_check(verdict, replay_check(&comparison, &second));
     if comparison.has_difference() {
-        verdict.level = verdict.level.min(DeterminismLevel::Virtual);
+        verdict.determinism = verdict.determinism.min(DeterminismLevel::Virtual);
         verdict
-            .level_reasons
+            .determinism_reasons
             .push("a second run diverged".to_owned());
         verdict.replayable = false;
         verdict.replay = test_command(

@@ -35,7 +35,7 @@ fn log_goes_to_stderr_and_does_not_affect_the_run() {
         assert!(on.stderr.contains(&format!("DEBUG {target}")), "{on}");
     }
     assert!(!on.stderr.contains("TRACE"), "{on}");
-    if off.document["level"] == "exact" {
+    if off.document["determinism"] == "exact" {
         assert!(off.document["journal_hash"].is_string(), "{off}");
         assert_eq!(on.document["journal_hash"], off.document["journal_hash"]);
     }

@@ -62,7 +62,7 @@ fn open_that_the_host_delays_takes_no_virtual_time() {
 
     let run = &class["submissions"][0]["grade"]["items"][0]["runs"][0];
     assert_eq!(run["verdict"], "valid", "{class:#}");
-    assert_eq!(run["level"], "exact");
+    assert_eq!(run["determinism"], "exact");
 }
 
 #[test]

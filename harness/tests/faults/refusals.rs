@@ -66,14 +66,17 @@ libc.syscall(400), libc.fcntl(0, 999), libc.ioctl(0, 0x7777), libc.prctl(999)";
 
     let run = run_task(&env, code, "");
 
-    assert_eq!(run["level"], "virtual");
+    assert_eq!(run["determinism"], "virtual");
     for name in [
         "system call 400",
         "fcntl command 999",
         "ioctl request 0x7777",
         "prctl option 999",
     ] {
-        assert!(run["level_reasons"].to_string().contains(name), "{run:#}");
+        assert!(
+            run["determinism_reasons"].to_string().contains(name),
+            "{run:#}"
+        );
     }
 }
 

@@ -87,7 +87,7 @@ fn run_with_skew(program: &Program, nemesis: &str) -> Result<RunOutput, Skip> {
         .output();
 
     outcome.assert_valid();
-    assert_eq!(outcome.document["level"], "exact", "{outcome}");
+    assert_eq!(outcome.document["determinism"], "exact", "{outcome}");
     assert_eq!(outcome.check("replay")["verdict"], "valid", "{outcome}");
     Ok(outcome)
 }

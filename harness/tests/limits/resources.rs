@@ -106,9 +106,9 @@ fn grace_period_is_bounded_and_does_not_affect_verdict() {
                 run["summary"]
             );
             assert_eq!(
-                run["level"], level,
+                run["determinism"], level,
                 "{shutdown_code}: {}",
-                run["level_reasons"]
+                run["determinism_reasons"]
             );
             assert!(run["nodes"][0]["exit"].is_null(), "{shutdown_code}: {run}");
         }

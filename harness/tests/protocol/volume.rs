@@ -141,7 +141,7 @@ fn broadcast_loop_stops_virtual_time_run() {
     assert!(sent_by_nodes > 1_000, "{outcome}");
 
     require!(host::exact_replay());
-    assert_eq!(outcome.document["level"], "exact", "{outcome}");
+    assert_eq!(outcome.document["determinism"], "exact", "{outcome}");
 }
 
 #[test]

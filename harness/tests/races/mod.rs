@@ -41,7 +41,7 @@ fn assert_verdict(env: &TestEnv, args: &str, verdict: &str) {
             "{args}, seed {seed}: {}",
             run["summary"]
         );
-        assert_eq!(run["level"], "exact", "{args}, seed {seed}");
+        assert_eq!(run["determinism"], "exact", "{args}, seed {seed}");
         // The fixtures do loop, for example around Go's collector.
         for warning in run["warnings"].as_array().into_iter().flatten() {
             assert!(

@@ -149,7 +149,7 @@ fn only_a_thread_that_waits_is_preempted() {
         env.assert_prints(
             &format!("{ECHO} {verify} --format json --bin node.py -- '{start}'"),
             0,
-            &format!("\"verdict\": \"valid\"\n\"level\": \"{level}\""),
+            &format!("\"verdict\": \"valid\"\n\"determinism\": \"{level}\""),
         );
     }
 }

@@ -52,7 +52,7 @@ fn record_run(node: &str, extra_args: &[&str]) -> Result<tempfile::TempDir, Skip
     let output = splitbrain(dir.path(), &args);
 
     let verdict = read_json(&dir.path().join("run/verdict.json"));
-    assert_eq!(verdict["level"], "exact", "{output}");
+    assert_eq!(verdict["determinism"], "exact", "{output}");
     assert_eq!(verdict["replay"], "splitbrain replay run", "{output}");
     Ok(dir)
 }
@@ -177,7 +177,7 @@ fn verify_detects_state_kept_between_runs() {
 
     let verdict = read_json(&dir.path().join("run/verdict.json"));
     assert_eq!(verdict["verdict"], "unknown", "{verdict:#}");
-    assert_eq!(verdict["level"], "virtual");
+    assert_eq!(verdict["determinism"], "virtual");
     assert_eq!(verdict["replayable"], false);
     let summary = verdict["summary"].as_str().expect("a summary");
     assert!(

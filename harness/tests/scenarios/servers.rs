@@ -57,7 +57,7 @@ fn assert_finds(scenario: &str, anomaly: &str, explanation: &str) {
     assert!(
         verdict["replayable"] == true || scenario.starts_with("mongodb"),
         "{}",
-        verdict["level_reasons"]
+        verdict["determinism_reasons"]
     );
 
     let mut reruns = Vec::new();
@@ -360,7 +360,7 @@ fn nginx_and_dqlite_replay_identically() {
             let verdict = require!(run(&env, scenario, &format!("--seed {seed} --verify")));
 
             assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
-            assert_eq!(verdict["level"], "exact", "{verdict:#}");
+            assert_eq!(verdict["determinism"], "exact", "{verdict:#}");
         }
     }
 }

@@ -51,7 +51,7 @@ fn concurrent_runs_can_autobind_the_same_name() {
     let taken = run_with_taken_name(&env, &name);
 
     assert_eq!(printed_name("taken"), name);
-    assert_eq!(taken["level"], "exact", "{taken:#}");
+    assert_eq!(taken["determinism"], "exact", "{taken:#}");
     assert_eq!(taken["journal_hash"], free["journal_hash"]);
 }
 
@@ -62,12 +62,12 @@ fn taken_name_works_but_is_not_exact() {
     env.assert_succeeds(&format!("python3 use.py serve {name}"));
     let free = env.run_shell(TEST).json();
     assert_eq!(free["verdict"], "valid", "{free:#}");
-    assert_eq!(free["level"], "exact", "{free:#}");
+    assert_eq!(free["determinism"], "exact", "{free:#}");
 
     let taken = run_with_taken_name(&env, &name);
 
     assert_eq!(taken["verdict"], "valid", "{taken:#}");
-    let reasons = taken["level_reasons"].to_string();
+    let reasons = taken["determinism_reasons"].to_string();
     assert!(reasons.contains("abstract Unix socket"), "{taken:#}");
 }
 
@@ -95,6 +95,6 @@ fn nodes_without_a_network_can_bind_the_same_name() {
         0,
     );
 
-    let reasons = output.json()["level_reasons"].to_string();
+    let reasons = output.json()["determinism_reasons"].to_string();
     assert!(reasons.contains("abstract Unix socket"), "{output}");
 }

@@ -31,7 +31,11 @@ fn busy_thread_does_not_starve_lock_waiter() {
 
     let run = assert_valid(&env, ECHO_ARGS, "pool.py --wall-limit 30 -- forkserver");
 
-    assert_eq!(run["level"], "exact", "{}", run["level_reasons"]);
+    assert_eq!(
+        run["determinism"], "exact",
+        "{}",
+        run["determinism_reasons"]
+    );
 }
 
 #[test]
@@ -66,5 +70,9 @@ fn node_may_compute_until_init_timeout() {
         "slow_start.py --timeout 500 --init-timeout 120000",
     );
 
-    assert_eq!(run["level"], "exact", "{}", run["level_reasons"]);
+    assert_eq!(
+        run["determinism"], "exact",
+        "{}",
+        run["determinism_reasons"]
+    );
 }

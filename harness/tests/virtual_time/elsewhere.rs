@@ -118,7 +118,8 @@ fn assert_replays(env: &TestEnv, args: &str, turn: usize) {
 
         let verdict = output.json();
         // With several processors, Go's runtime spins on a thread that exploration has suspended.
-        if !explore.is_empty() && args.contains("goroutines") && verdict["level"] == "virtual" {
+        if !explore.is_empty() && args.contains("goroutines") && verdict["determinism"] == "virtual"
+        {
             continue;
         }
         assert_eq!(verdict["replayable"], true, "{output}");

@@ -59,9 +59,9 @@ fn unprivileged_user_gets_same_journal_as_root() {
     let nobody = run_wrapped(&program, AS_NOBODY, "7");
     nobody.assert_valid();
     assert_eq!(
-        nobody.document["level"], "exact",
+        nobody.document["determinism"], "exact",
         "{}",
-        nobody.document["level_reasons"]
+        nobody.document["determinism_reasons"]
     );
 
     let root = run_wrapped(&program, &[], "7");
@@ -121,7 +121,7 @@ fn doctor_suggests_docker_flags_for_each_restriction() {
         .wrapper(&strict, &program.path)
         .output();
     run.assert_valid();
-    assert_eq!(run.document["level"], "real");
+    assert_eq!(run.document["determinism"], "real");
 }
 
 #[test]
@@ -131,7 +131,7 @@ fn doctor_and_verdict_report_unsupported_features() {
     let run = RunBuilder::echo(&node).output();
 
     run.assert_valid();
-    let reason = run.document["level_reasons"].to_string();
+    let reason = run.document["determinism_reasons"].to_string();
     assert_eq!(
         reason.contains("this build for"),
         !vtime::IS_SUPPORTED,
@@ -175,8 +175,8 @@ fn container_run_reports_reduced_determinism() {
 
     first.assert_valid();
     assert_eq!(first.document["time_mode"], "virtual");
-    assert_eq!(first.document["level"], "virtual");
-    let reason = first.document["level_reasons"].to_string();
+    assert_eq!(first.document["determinism"], "virtual");
+    let reason = first.document["determinism_reasons"].to_string();
     assert!(reason.contains("memory addresses vary"), "{reason}");
 
     // The node's output does not depend on addresses, so the journal is still reproducible.

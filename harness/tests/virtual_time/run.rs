@@ -64,7 +64,7 @@ pub(crate) fn run(executable: &Executable, flags: &[&str], seed: u64, dir: &Path
 impl RunOutput {
     /// Returns the determinism level that the run reported.
     pub(crate) fn determinism(&self) -> &str {
-        self.document["level"].as_str().unwrap_or("none")
+        self.document["determinism"].as_str().unwrap_or("none")
     }
 
     /// Returns the hash of the journal, which covers all messages, faults and their timestamps.

@@ -40,10 +40,13 @@ pub(crate) fn collect_failures(env: &TestEnv, args: &str) -> Vec<String> {
     let mut failures = Vec::new();
     for seed in sample::seeds(1, 1) {
         let document = run(env, args, seed);
-        if document["verdict"] != "valid" || document["level"] == "virtual" {
+        if document["verdict"] != "valid" || document["determinism"] == "virtual" {
             failures.push(format!(
                 "{} {} {}: {}",
-                document["workload"], document["seed"], document["level"], document["summary"]
+                document["workload"],
+                document["seed"],
+                document["determinism"],
+                document["summary"]
             ));
         }
     }

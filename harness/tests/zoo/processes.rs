@@ -74,7 +74,7 @@ fn correct_nodes_pass_and_are_deterministic() {
             let name = format!("{}, seed {seed}", node.name);
             let document = run(None, seed, &options, &["--verify"]);
 
-            assert_eq!(document["level"], "exact", "{name}: {document:#}");
+            assert_eq!(document["determinism"], "exact", "{name}: {document:#}");
             for check in document["checks"].as_array().expect("checks") {
                 if seed > 0 && check["untested"] == true {
                     untested_runs.insert(name.clone());
@@ -102,7 +102,7 @@ fn broken_nodes_are_caught_as_processes() {
         };
 
         assert_eq!(
-            document["level"], "exact",
+            document["determinism"], "exact",
             "{} {}: {document:#}",
             bug.node, bug.name
         );

@@ -36,9 +36,9 @@ pub(crate) fn invalid_verdict() -> VerdictDocument {
         bin: vec!["./node.py".to_owned()],
         seed: "0x2a".to_owned(),
         time_mode: TimeMode::Real,
-        level: DeterminismLevel::Real,
+        determinism: DeterminismLevel::Real,
         confinement: Default::default(),
-        level_reasons: vec!["requested with --time real".to_owned()],
+        determinism_reasons: vec!["requested with --time real".to_owned()],
         warnings: Vec::new(),
         replayable: false,
         journal_hash: format!("blake3:{}", "0123456789abcdef".repeat(4)),
@@ -107,7 +107,7 @@ pub(crate) fn cluster_verdict() -> VerdictDocument {
         summary: VerdictDocument::summarize(&checks),
         workload: "static-files".to_owned(),
         bin: vec!["work".to_owned()],
-        level_reasons: vec!["clusters do not support virtual time".to_owned()],
+        determinism_reasons: vec!["clusters do not support virtual time".to_owned()],
         replay: "splitbrain test runs/static-files/20261121T031745-0x2a/scenario.toml --dir \
                  work --seed 0x2a"
             .to_owned(),

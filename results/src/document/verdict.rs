@@ -32,10 +32,10 @@ pub struct VerdictDocument {
     /// The clock that the run used.
     pub time_mode: TimeMode,
     /// The determinism of the run.
-    pub level: DeterminismLevel,
+    pub determinism: DeterminismLevel,
     /// The reasons why the run is not fully deterministic.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub level_reasons: Vec<String>,
+    pub determinism_reasons: Vec<String>,
     /// Other diagnostics about how the programs ran.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,

@@ -54,7 +54,7 @@ pub(super) struct BuiltTree {
     pub(super) output: staging::BuildOutput,
     pub(super) logs_dir: PathBuf,
     /// A line for each source of nondeterminism in a `[[prepare]]` command.
-    pub(super) level_reasons: String,
+    pub(super) determinism_reasons: String,
     /// The lock of a project's entry. The directories of several nodes may share an entry, so
     /// theirs are released at once.
     _lock: Option<CacheEntry>,
@@ -85,11 +85,11 @@ pub(super) async fn build(
     let entry = CacheEntry::lock(&key, programs.settings)?;
     let dir = entry.dir.join(PROGRAMS_DIR);
     let logs_dir = entry.dir.join(LOGS_DIR);
-    let mut level_reasons = String::new();
+    let mut determinism_reasons = String::new();
     let mut failed_step = None;
     if let Some(cached_reasons) = entry.load_or_clear()? {
-        level_reasons = cached_reasons;
-        entry.save(&level_reasons)?;
+        determinism_reasons = cached_reasons;
+        entry.save(&determinism_reasons)?;
     } else {
         fs::create_dir_all(&logs_dir)?;
         fs::create_dir_all(&dir)?;
@@ -105,14 +105,14 @@ pub(super) async fn build(
         }
         staging::write_files(programs, root, &files, &dir)?;
 
-        let result = run_steps(programs, &steps, &entry.dir, &mut level_reasons, stop).await;
+        let result = run_steps(programs, &steps, &entry.dir, &mut determinism_reasons, stop).await;
         failed_step = result.err();
 
         // After an edit in the meantime, the entry may not have the files that its key stands for.
         if failed_step.is_none()
             && cache_key(programs, root, &steps, &files, &OnceCell::new()) == key
         {
-            entry.save(&level_reasons)?;
+            entry.save(&determinism_reasons)?;
         }
     }
 
@@ -122,7 +122,7 @@ pub(super) async fn build(
             files: files.into_keys().collect(),
         },
         logs_dir,
-        level_reasons,
+        determinism_reasons,
         _lock: source.is_some().then_some(entry),
         failed_step,
     }))
@@ -144,7 +144,7 @@ async fn run_steps(
     programs: &Programs<'_>,
     steps: &[Step],
     entry: &Path,
-    level_reasons: &mut String,
+    determinism_reasons: &mut String,
     stop: &mut Cancellation,
 ) -> Result<(), FailedStep> {
     let root = entry.join(PROGRAMS_DIR);
@@ -186,7 +186,7 @@ async fn run_steps(
                 return builder.run(command, Some(&dependencies)).await;
             };
             for reason in builder.run_in_virtual_time(&command, seed).await? {
-                *level_reasons += &format!("a [[prepare]] command {reason}\n");
+                *determinism_reasons += &format!("a [[prepare]] command {reason}\n");
             }
             Ok(())
         };

@@ -219,11 +219,11 @@ impl<'a> Preparation<'a> {
     }
 
     /// Returns the reasons why the steps may have another result on another machine.
-    pub(crate) fn level_reasons(&self) -> BTreeSet<String> {
+    pub(crate) fn determinism_reasons(&self) -> BTreeSet<String> {
         self.roots
             .values()
             .flatten()
-            .flat_map(|tree| tree.level_reasons.lines())
+            .flat_map(|tree| tree.determinism_reasons.lines())
             .map(str::to_owned)
             .collect()
     }

@@ -327,7 +327,7 @@ fn describe_anomaly_kinds(check: &CheckResult) -> String {
 fn collect_warnings(recorded: Option<&VerdictDocument>, replayed: &VerdictDocument) -> Vec<String> {
     let mut warnings: Vec<String> = Vec::new();
     for verdict in recorded.into_iter().chain([replayed]) {
-        for warning in verdict.level_reasons.iter().chain(&verdict.warnings) {
+        for warning in verdict.determinism_reasons.iter().chain(&verdict.warnings) {
             if !warnings.contains(warning) {
                 warnings.push(warning.clone());
             }

@@ -127,7 +127,7 @@ fn render_checks(run: &VerdictDocument) -> Markup {
             pluralize(stats.during_faults, "operation")
         ),
         messages,
-        format!("determinism: {}", run.level.as_str()),
+        format!("determinism: {}", run.determinism.as_str()),
         format!("sandbox: {}", run.confinement),
     ];
 

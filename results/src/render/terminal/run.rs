@@ -61,7 +61,7 @@ fn failing_run_report(run: &VerdictDocument, primary: &CheckResult, style: Style
     } else {
         stats_line(&run.workload, &run.stats, style)
     };
-    if run.level != DeterminismLevel::Exact {
+    if run.determinism != DeterminismLevel::Exact {
         stats += &render_time_mode(run, style);
     }
 
@@ -168,13 +168,13 @@ fn checks_table<'a>(
 fn render_time_mode(run: &VerdictDocument, style: Style) -> String {
     let is_virtual = run.stats.virtual_s.is_some();
     let wall_s = run.stats.wall_s;
-    let reasons = run.level_reasons.join("; ");
+    let reasons = run.determinism_reasons.join("; ");
 
-    let text = if is_virtual && run.level == DeterminismLevel::Exact {
+    let text = if is_virtual && run.determinism == DeterminismLevel::Exact {
         format!("Virtual time, deterministic (took {wall_s:.1} s)")
     } else if is_virtual {
         format!("Virtual time, not fully deterministic (took {wall_s:.1} s): {reasons}")
-    } else if run.level_reasons.is_empty() {
+    } else if run.determinism_reasons.is_empty() {
         "Real time".to_owned()
     } else {
         format!("Real time: {reasons}")
