@@ -110,8 +110,8 @@ pub(crate) struct RunFilters {
 
     /// Include only runs whose command contains TEXT. For campaigns, TEXT is matched against the
     /// program name.
-    #[arg(long, value_name = "TEXT")]
-    program: Option<String>,
+    #[arg(long, alias = "program", value_name = "TEXT")]
+    command: Option<String>,
 
     /// Include only runs with this verdict.
     #[arg(long, value_parser = ["valid", "invalid", "unknown"])]
@@ -146,7 +146,7 @@ impl RunFilters {
     /// Returns whether any argument was given that selects runs.
     pub(crate) fn is_set(&self) -> bool {
         self.workload.is_some()
-            || self.program.is_some()
+            || self.command.is_some()
             || self.verdict.is_some()
             || self.anomaly.is_some()
             || self.seed.is_some()
@@ -165,7 +165,7 @@ pub(crate) fn list(args: &RunFilters, output: &Output) -> Result<Exit, FatalErro
             .as_deref()
             .map(workloads::canonical_workload_name)
             .map(str::to_owned),
-        program: args.program.clone(),
+        program: args.command.clone(),
         verdict: args.verdict.clone(),
         cause: args.anomaly.clone(),
         seed: args.seed.map(|seed| seed.to_string()),

@@ -97,12 +97,12 @@ fn transactions_may_repeat_values_and_delete() {
 fn one_anomaly_can_be_allowed() {
     assert_cases(
         "buffered-writes.edn --level snapshot-isolation | 1 | Internal inconsistency
-        buffered-writes.edn --level snapshot-isolation --without internal | 0 | was allowed
-        buffered-writes.edn --without G0 | 2 | choose a weaker --level
-        $FIXTURES/histories/write-skew.jsonl --without internal | 1 | Write skew
-        $FIXTURES/histories/kafka-rewind.edn --without nonmonotonic-poll | 0 | was allowed
-        kafka-lost-tail.edn --without nonmonotonic-poll | 1 | was allowed
-        intervals.jsonl --without internal | 2 | does not apply",
+        buffered-writes.edn --level snapshot-isolation --allow internal | 0 | was allowed
+        buffered-writes.edn --allow G0 | 2 | choose a weaker --level
+        $FIXTURES/histories/write-skew.jsonl --allow internal | 1 | Write skew
+        $FIXTURES/histories/kafka-rewind.edn --allow nonmonotonic-poll | 0 | was allowed
+        kafka-lost-tail.edn --allow nonmonotonic-poll | 1 | was allowed
+        intervals.jsonl --allow internal | 2 | does not apply",
     );
 }
 

@@ -113,7 +113,7 @@ fn violation_is_reported_with_line_numbers() {
 
 #[test]
 fn inconclusive_check_reports_progress_and_next_step() {
-    let flags = ["--model", "counter", "--memory-limit", "1"];
+    let flags = ["--model", "counter", "--search-memory", "1"];
 
     let report = check_exits(&subset_sum_history(), &flags, 3).stdout;
 
@@ -123,7 +123,7 @@ fn inconclusive_check_reports_progress_and_next_step() {
     Inconclusive: the memory limit was reached. This object is consistent up to line
     17 of 34. Every read is within the range of possible totals. The search stalled
     at a point with 16 pending operations, each of which can double the work. The
-    required limit cannot be estimated. Try --memory-limit 1024.
+    required limit cannot be estimated. Try --search-memory 1024.
     ");
 
     // The whole search takes 20 s without optimization.
@@ -137,12 +137,17 @@ fn suggested_memory_limit_is_sufficient() {
     for (count, overlap) in sample::select([(40_000, 0), (100_000, 0), (60_000, 1)], 2) {
         let text = history(VALID_OPS) + &repeated_writes(count, overlap);
 
-        let output = check_exits(&text, &["--model", "register", "--memory-limit", "1"], 3);
+        let output = check_exits(&text, &["--model", "register", "--search-memory", "1"], 3);
         let report = output.stdout.replace('\n', " ");
-        let (_, advice) = report.split_once("--memory-limit ").expect(&report);
+        let (_, advice) = report.split_once("--search-memory ").expect(&report);
         let (limit, _) = advice.split_once(" should be enough").expect(&report);
 
-        let flags = ["--model=register", "--timeout=600", "--memory-limit", limit];
+        let flags = [
+            "--model=register",
+            "--timeout=600",
+            "--search-memory",
+            limit,
+        ];
         check_exits(&text, &flags, 0);
     }
 }

@@ -37,7 +37,7 @@ fn compile_error_is_not_repeated_for_every_seed() {
     let env = require!(TestEnv::with_tools(&["go"]));
     write_go_module(&env, "func TestA(t *testing.T) { missing() }");
 
-    let document = env.run_json("test --seed 1 --test-count 1000 -- go test ./...");
+    let document = env.run_json("test --seed 1 --seeds 1000 -- go test ./...");
 
     assert_eq!(document["tests"][0]["name"], "build-failed");
     assert!(document["not_run"].as_u64() > Some(900));
@@ -64,7 +64,7 @@ fn cargo_test_builds_once_with_the_downloaded_crates() {
     );
 
     env.assert_prints(
-        &format!("{TEST} --test-count 3 -- cargo test --offline --lib"),
+        &format!("{TEST} --seeds 3 -- cargo test --offline --lib"),
         0,
         "PASS: 1 test passed ... PASS: 3 of 3 runs passed.",
     );

@@ -23,7 +23,7 @@ fn table_has_rates_replays_and_assumptions_about_timing() {
     let env = require!(TestEnv::with_exact_replay());
     env.write("flaky.py", include_str!("../fixtures/commands/flaky.py"));
 
-    let document = env.run_json("test --seed 18 --explore 2 --test-count 5 -- python3 flaky.py");
+    let document = env.run_json("test --seed 18 --explore 2 --seeds 5 -- python3 flaky.py");
 
     let [wrong, impatient] = &document["tests"].as_array().unwrap()[..] else {
         panic!("expected two rows: {}", document["tests"]);

@@ -39,7 +39,7 @@ fn stores_lose_data_exactly_if_they_do_natively() {
             format!("{SET} --nemesis power")
         };
         env.assert_exits(
-            &format!("splitbrain {test} --test-count 10 --bin /usr/bin/python3 -- {program}"),
+            &format!("splitbrain {test} --seeds 10 --bin /usr/bin/python3 -- {program}"),
             loses_data.into(),
         );
     }

@@ -117,7 +117,7 @@ fn record_run(env: &TestEnv, is_broken: bool) -> Result<(), String> {
     }
     expect(
         env,
-        "test s.toml --seed 1 --test-count 9 --out seeds",
+        "test s.toml --seed 1 --seeds 9 --out seeds",
         (1, "-element"),
     )?;
     env.assert_succeeds("ln -s $(ls -d seeds/? | tail -n 1) run");

@@ -253,7 +253,7 @@ fn reference_nodes_pass_despite_stalls() {
         };
         env.assert_succeeds(&format!(
             "splitbrain test -w {workload} --explore 4 {flags} --seed 2 --verify \
-             --test-count {count} --bin splitbrain -- node {workload}"
+             --seeds {count} --bin splitbrain -- node {workload}"
         ));
     }
 }

@@ -9,7 +9,7 @@ use super::set_up;
 #[test]
 fn slow_thread_fails_a_test_that_sleeps_but_not_one_that_joins() {
     let env = require!(set_up());
-    let test = "splitbrain test slow-thread/app.toml --seed 1 --explore 2 --test-count 10";
+    let test = "splitbrain test slow-thread/app.toml --seed 1 --explore 2 --seeds 10";
     env.assert_prints(test, 1, "the thread has not finished");
 
     env.assert_succeeds(
@@ -44,7 +44,7 @@ fn stalls_reach_seconds_and_extend_the_timeout() {
         timeout_s = 0.3",
     );
 
-    let tests = env.run_json("test sleep.toml --explore 1 --seed 1 --test-count 20");
+    let tests = env.run_json("test sleep.toml --explore 1 --seed 1 --seeds 20");
 
     assert_eq!(tests["verdict"], "valid");
     let runs = tests["runs"].as_array().expect("runs");
@@ -63,7 +63,7 @@ fn request_that_times_out_during_a_stall_is_excused() {
     let env = require!(set_up());
     let tests = env.run_json(
         "test -w unique-ids --node-count 1 --timeout 50 --rate 50 --time-limit 4 --explore 1 \
-         --seed 1 --test-count 6 --bin splitbrain -- node unique-ids",
+         --seed 1 --seeds 6 --bin splitbrain -- node unique-ids",
     );
 
     assert_eq!(tests["verdict"], "valid");
@@ -78,7 +78,7 @@ fn request_that_times_out_during_a_stall_is_excused() {
 fn wall_clock_starts_at_any_fraction_of_a_second() {
     let env = require!(set_up());
     env.assert_succeeds(
-        "splitbrain test --explore --option max_stall=1 --seed 1 --test-count 10 --out runs/all \
+        "splitbrain test --explore --option max_stall=1 --seed 1 --seeds 10 --out runs/all \
          -- date +%1N",
     );
     let output = env.stdout("cat runs/all/*/nodes/test.stdout.log");

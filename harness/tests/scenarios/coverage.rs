@@ -174,7 +174,7 @@ serve(lambda element: os.write(log, b'%d\n' % element), lambda: map(int, open('l
 
     assert_eq!(run_set_server(&env, code, power)["verdict"], "valid");
 
-    let series = env.run_json("test s.toml --seed 1 --test-count 9 --option unsynced_boot=true");
+    let series = env.run_json("test s.toml --seed 1 --seeds 9 --option unsynced_boot=true");
     assert_eq!(series["verdict"], "invalid");
 }
 

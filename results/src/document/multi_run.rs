@@ -31,7 +31,7 @@ pub struct FailingTest {
     pub replay: String,
 }
 
-/// The results of several runs, as printed by `test --test-count N --format json`.
+/// The results of several runs, as printed by `test --seeds N --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 pub struct MultiRunDocument {
     /// The name and version of this format.

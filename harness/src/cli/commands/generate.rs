@@ -32,7 +32,7 @@ pub(crate) enum GenerateKind {
 pub(crate) enum SchemaName {
     /// `verdict.json` and `test --format json`.
     Verdict,
-    /// `test --test-count N --format json`.
+    /// `test --seeds N --format json`.
     Tests,
     /// `grade --format json`.
     Grade,

@@ -51,9 +51,9 @@ pub(crate) struct TestArgs {
 
     /// Run up to N times with different seeds, stopping at the first run that does not pass. A
     /// test command runs with all seeds, on all CPUs. The JSON output includes every run.
-    #[arg(long, value_name = "N", default_value_t = 1)]
+    #[arg(long, alias = "test-count", value_name = "N", default_value_t = 1)]
     #[arg(value_parser = clap::value_parser!(u32).range(1..))]
-    pub(crate) test_count: u32,
+    pub(crate) seeds: u32,
 
     /// Rerun the seed once per sync, and cut the power to all nodes during that sync (virtual time
     /// only). With N, test at most N syncs, spread evenly.
@@ -132,24 +132,24 @@ fn run_seeds(
     let program = crate::cli::program::prepare(program, &scenario.name, settings)?;
     let first_seed = args.program.seed.unwrap_or_else(random_seed);
     let _lock = match &args.program.out {
-        Some(dir) if args.test_count > 1 => Some(DirLock::acquire(dir)?),
+        Some(dir) if args.seeds > 1 => Some(DirLock::acquire(dir)?),
         // A single run locks its own directory.
         _ => None,
     };
 
     let mut executor = Executor::new(args.program.limits.to_run_limits(), None, *output, settings)?;
-    let requests = (0..args.test_count).map(|number| RunRequest {
+    let requests = (0..args.seeds).map(|number| RunRequest {
         program: program.clone(),
         seed: first_seed.nth(u64::from(number)),
         options: options.clone(),
-        location: run_location(&args.program, number, args.test_count),
+        location: run_location(&args.program, number, args.seeds),
         verify: args.program.verify,
         clock: args.program.time,
     });
 
-    if scenario.test_command().is_some() && args.test_count > 1 && args.crash_points.is_none() {
+    if scenario.test_command().is_some() && args.seeds > 1 && args.crash_points.is_none() {
         let runs = seeds::run_all(requests, &mut executor)?;
-        let tests = MultiRunDocument::new(runs, args.test_count as usize);
+        let tests = MultiRunDocument::new(runs, args.seeds as usize);
         print_table(&tests, args, output, settings)?;
         return Ok(executor
             .signal_exit()
@@ -168,7 +168,7 @@ fn run_until_failure(
     let mut exit = Exit::Valid;
     let mut verdicts = Vec::new();
     for (number, request) in (0..).zip(requests) {
-        let label = progress_label(&request, number, args.test_count);
+        let label = progress_label(&request, number, args.seeds);
         let mut progress = Progress::new(output, &label);
         let mut watcher = |event: &Event| {
             log_message(args, &progress, event);
@@ -181,7 +181,7 @@ fn run_until_failure(
             let max_points = max_points.unwrap_or(u64::MAX);
             verdict = crash_points::runner::sweep(&request, verdict, max_points, executor)?;
         }
-        let is_decisive = verdict.verdict != Verdict::Valid || number + 1 == args.test_count;
+        let is_decisive = verdict.verdict != Verdict::Valid || number + 1 == args.seeds;
         print_result(&verdict, is_decisive, args, output, &executor.settings)?;
         exit = match executor.signal_exit() {
             Some(signal_exit) => signal_exit,
@@ -198,8 +198,8 @@ fn run_until_failure(
         }
     }
 
-    if args.test_count > 1 {
-        let tests = MultiRunDocument::new(verdicts, args.test_count as usize);
+    if args.seeds > 1 {
+        let tests = MultiRunDocument::new(verdicts, args.seeds as usize);
         print_summary(&tests, args, output)?;
     }
     Ok(exit)
@@ -236,7 +236,7 @@ fn print_summary(
     }
 
     let done = tests.runs.len();
-    let requested = args.test_count;
+    let requested = args.seeds;
     let summary = match tests.failed.first() {
         None => format!("{done} of {requested} runs passed"),
         Some(seed) => {
@@ -259,7 +259,7 @@ fn print_result(
 ) -> Result<(), FatalError> {
     match args.program.format {
         // With several runs, a single JSON document is printed at the end.
-        Format::Json if args.test_count > 1 => {}
+        Format::Json if args.seeds > 1 => {}
         Format::Json => output.print(&render::run_to_json(verdict)?)?,
         Format::Human => {
             let mut report = output.render_run_report(verdict);

@@ -25,7 +25,7 @@ use crate::run::report::{render_html, save_grade, save_html};
 /// GitHub's size limit for a step summary. A larger summary is rejected entirely.
 const MAX_SUMMARY_BYTES: u64 = 1 << 20;
 
-/// Report export options. With `test --test-count`, the reports describe the last run.
+/// Report export options. With `test --seeds`, the reports describe the last run.
 #[derive(Debug, Clone, Default, Args)]
 pub(crate) struct ReportFlags {
     /// Write a copy of the HTML report.

@@ -26,15 +26,8 @@ pub(crate) struct RunFlags {
     #[arg(long, value_name = "N")]
     node_count: Option<usize>,
 
-    /// Comma-separated node names, for compatibility with Jepsen. Only the number of names matters.
-    /// The nodes are always named n0, n1, and so on.
-    #[arg(
-        short,
-        long,
-        visible_alias = "node",
-        value_name = "NAMES",
-        value_delimiter = ','
-    )]
+    /// Jepsen's form of `--node-count`. Only the number of names matters.
+    #[arg(short, long, alias = "node", hide = true, value_delimiter = ',')]
     nodes: Vec<String>,
 
     /// Number of clients, such as 10, or 2n for two per node [default: 1n]

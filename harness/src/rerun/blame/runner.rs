@@ -73,7 +73,7 @@ pub(crate) fn failed_verdict(recorded: &RecordedRun) -> Result<&VerdictDocument,
         ),
         Some(_) if recorded.is_real_time() => "it was recorded in real time, so it cannot be \
             replayed exactly. Find a seed that fails in virtual time with `splitbrain test --time \
-            virtual --test-count 100 ...`"
+            virtual --seeds 100 ...`"
             .to_owned(),
         Some(verdict) if verdict.is_complete() => return Ok(verdict),
         _ => "it was stopped by a signal or a limit, so it cannot be replayed exactly".to_owned(),

@@ -141,7 +141,7 @@ fn not_reproduced_error(
         format!(
             "cannot shrink {run}: it was recorded in real time, and a rerun did not reproduce the \
              failure ({target}). Find a seed that fails in virtual time with `splitbrain test \
-             --time virtual --test-count 100 ...`, then shrink that run."
+             --time virtual --seeds 100 ...`, then shrink that run."
         )
     } else {
         format!(

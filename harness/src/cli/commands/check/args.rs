@@ -11,7 +11,7 @@ use crate::cli::flags::model_name::{ModelName, ModelNameParser};
 use crate::error::FatalError;
 
 const DEFAULT_TIMEOUT_S: u64 = 30;
-const DEFAULT_MEMORY_LIMIT_MIB: usize = 1024;
+const DEFAULT_SEARCH_MEMORY_MIB: usize = 1024;
 
 /// Arguments for `splitbrain check`.
 #[derive(Debug, Args)]
@@ -41,8 +41,8 @@ pub(crate) struct CheckArgs {
     pub(super) all_levels: bool,
 
     /// Allow one anomaly of transactions or of Kafka, such as `internal`.
-    #[arg(long, value_name = "ANOMALY")]
-    pub(super) without: Option<String>,
+    #[arg(long, alias = "without", value_name = "ANOMALY")]
+    pub(super) allow: Option<String>,
 
     /// Whether to read values as Jepsen's independent [key, value] pairs [default: detected]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
@@ -90,8 +90,9 @@ pub(crate) struct CheckArgs {
     pub(super) timeout: Option<u64>,
 
     /// Memory limit for the search, in MiB.
-    #[arg(long, value_name = "MIB", default_value_t = DEFAULT_MEMORY_LIMIT_MIB)]
-    pub(super) memory_limit: usize,
+    #[arg(long, alias = "memory-limit", value_name = "MIB")]
+    #[arg(default_value_t = DEFAULT_SEARCH_MEMORY_MIB)]
+    pub(super) search_memory: usize,
 
     /// Write an HTML report that visualizes the violation.
     #[arg(long, value_name = "FILE")]
@@ -141,12 +142,12 @@ impl CheckArgs {
         self.level.iter().map(|LevelName(level)| *level)
     }
 
-    /// Returns the anomaly of `--without`, or a usage error if `model` cannot allow it.
+    /// Returns the anomaly of `--allow`, or a usage error if `model` cannot allow it.
     pub(super) fn allowed_anomaly(
         &self,
         model: ModelKind,
     ) -> Result<Option<AnomalyKind>, FatalError> {
-        let Some(name) = &self.without else {
+        let Some(name) = &self.allow else {
             return Ok(None);
         };
         let allowable = model.allowable_anomalies();
@@ -156,7 +157,7 @@ impl CheckArgs {
 
         let names: Vec<&str> = allowable.iter().map(|kind| kind.as_str()).collect();
         let mut message = format!(
-            "--without: cannot allow `{name}`, expected one of {}",
+            "--allow: cannot allow `{name}`, expected one of {}",
             names.join(", ")
         );
         if model.is_transactional() {
@@ -208,13 +209,13 @@ impl CheckArgs {
             .is_some_and(|(model, level)| model.has_capacity(level));
         let has_priorities = model == Some(ModelKind::PriorityQueue);
         let has_cas = matches!(model, Some(ModelKind::CasRegister | ModelKind::Kv));
-        let has_memory_limit = self.memory_limit != DEFAULT_MEMORY_LIMIT_MIB;
+        let has_search_memory = self.search_memory != DEFAULT_SEARCH_MEMORY_MIB;
         let has_other_level = self.levels().any(|given_level| Some(given_level) != level);
 
         // Each row has a flag, whether it is given, and whether it applies.
         let flags = [
             ("--level", has_other_level, is_built_in),
-            ("--without", self.without.is_some(), has_allowable_anomalies),
+            ("--allow", self.allow.is_some(), has_allowable_anomalies),
             ("--all-levels", self.all_levels, is_built_in),
             ("--independent", self.independent.is_some(), is_file),
             ("--ignore-time", self.ignore_time, is_file),
@@ -234,7 +235,7 @@ impl CheckArgs {
             ("--capacity", self.capacity.is_some(), has_capacity),
             ("--smallest-first", self.smallest_first, has_priorities),
             ("--timeout", self.timeout.is_some(), is_file),
-            ("--memory-limit", has_memory_limit, is_file),
+            ("--search-memory", has_search_memory, is_file),
             ("--html", self.html.is_some(), is_file),
             ("--dot", self.dot.is_some(), is_file),
             ("--order", self.order.is_some(), has_order),

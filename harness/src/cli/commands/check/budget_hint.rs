@@ -5,7 +5,7 @@ use checker::report::UndecidedObject;
 
 use super::args::CheckArgs;
 
-/// The largest value of `--timeout` (in seconds, about 12 days) or `--memory-limit` (in MiB, a
+/// The largest value of `--timeout` (in seconds, about 12 days) or `--search-memory` (in MiB, a
 /// terabyte) that is worth suggesting.
 const MAX_SUGGESTED_LIMIT: u64 = 1_000_000;
 
@@ -20,8 +20,8 @@ pub(super) fn suggest_limit(args: &CheckArgs, undecided: &UndecidedObject) -> St
             ("--timeout", limit, limit.saturating_mul(10).max(60))
         }
         Exhausted::Memory => {
-            let limit = (args.memory_limit as u64).max(1);
-            ("--memory-limit", limit, limit.saturating_mul(8).max(1024))
+            let limit = (args.search_memory as u64).max(1);
+            ("--search-memory", limit, limit.saturating_mul(8).max(1024))
         }
     };
 

@@ -26,7 +26,7 @@ impl CheckLimits {
     pub(super) fn new(args: &CheckArgs, output: Output) -> Self {
         Self {
             timeout: args.timeout_s().map(Duration::from_secs),
-            memory_bytes: args.memory_limit.saturating_mul(1 << 20),
+            memory_bytes: args.search_memory.saturating_mul(1 << 20),
             spent: Cell::default(),
             output,
         }
