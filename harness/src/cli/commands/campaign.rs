@@ -18,7 +18,7 @@ use crate::campaign;
 use crate::campaign::{CampaignPaths, CampaignPlan, CampaignRequest, detect_shard};
 use crate::cli::flags::format::Format;
 use crate::cli::flags::program_args::find_own_flag;
-use crate::cli::flags::report_flags::ReportFlags;
+use crate::cli::flags::report_flags::{ReportFlags, hide_score_flag};
 use crate::cli::flags::strictness::Strictness;
 use crate::cli::output::Output;
 use crate::cli::program::{prepare, refuse_ambiguous_name};
@@ -43,6 +43,7 @@ const RUN_ONLY_ARGS: [&str; 10] = [
 
 /// Arguments for `splitbrain campaign`.
 #[derive(Debug, Args)]
+#[command(mut_args = hide_score_flag)]
 pub(crate) struct CampaignArgs {
     /// The campaign file (TOML).
     #[arg(required_unless_present = "merge")]
@@ -113,6 +114,7 @@ pub(crate) fn run(
     output: &Output,
     settings: &Settings,
 ) -> Result<Exit, FatalError> {
+    args.reports.refuse_scores()?;
     let paths = CampaignPaths {
         out: args.out.clone(),
         compare: args.compare.clone(),

@@ -71,6 +71,9 @@ pub(crate) fn run(
 
     for path in &results {
         let outcome = open(path)?;
+        if let ResultDocument::Run(_) | ResultDocument::Campaign(..) = outcome.document {
+            args.reports.refuse_scores()?;
+        }
         if !has_files {
             save_missing_run_reports(&outcome, settings)?;
             save_html(&outcome, settings)?;

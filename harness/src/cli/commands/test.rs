@@ -16,6 +16,7 @@ use workloads::{Event, Scenario};
 
 use crate::cli::flags::format::Format;
 use crate::cli::flags::program_args::{ProgramArgs, random_seed};
+use crate::cli::flags::report_flags::hide_score_flag;
 use crate::cli::flags::run_flags::RunFlags;
 use crate::cli::output::Output;
 use crate::cli::output::progress::Progress;
@@ -31,6 +32,7 @@ const DEFAULT_WORKLOAD: &str = "lin-kv";
 
 /// Arguments for `splitbrain test`.
 #[derive(Debug, Args)]
+#[command(mut_args = hide_score_flag)]
 pub(crate) struct TestArgs {
     /// A scenario name or file.
     ///
@@ -84,6 +86,7 @@ pub(crate) fn run(
     output: &Output,
     settings: &Settings,
 ) -> Result<Exit, FatalError> {
+    args.program.reports.refuse_scores()?;
     let name = args.run.workload().unwrap_or(DEFAULT_WORKLOAD);
     let base = Path::new("");
     let is_default = args.run.workload().is_none() && args.scenario.is_none();

@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-use clap::Args;
+use clap::{Arg, Args};
 use results::Exit;
 use results::campaign::CampaignDir;
 use results::outcome::{CommandOutcome, ResultDocument};
@@ -64,6 +64,14 @@ pub(crate) struct ReportFlags {
     classroom: bool,
 }
 
+/// Hides `arg` if it exports points. See [`ReportFlags::refuse_scores`].
+pub(crate) fn hide_score_flag(arg: Arg) -> Arg {
+    match arg.get_long() {
+        Some("gradescope" | "classroom") => arg.hide(true),
+        _ => arg,
+    }
+}
+
 fn append_to_file(path: &Path, text: &str) -> Result<(), FatalError> {
     File::options()
         .create(true)
@@ -119,6 +127,19 @@ impl ReportFlags {
     /// Returns whether a score for Gradescope or GitHub Classroom is requested.
     pub(crate) fn is_for_autograder(&self) -> bool {
         self.gradescope.is_some() || self.classroom
+    }
+
+    /// Returns a usage error if a flag exports points. Call this for a result that is not a grade.
+    pub(crate) fn refuse_scores(&self) -> Result<(), FatalError> {
+        const REASON: &str = "only the results of `grade` have a score";
+
+        if self.gradescope.is_some() {
+            return Err(FatalError::ignored_flag("--gradescope", REASON));
+        }
+        if self.classroom {
+            return Err(FatalError::ignored_flag("--classroom", REASON));
+        }
+        Ok(())
     }
 
     /// Appends a JSON line to the `--events` file, if one was requested. `payload` must serialize
@@ -256,7 +277,7 @@ impl ReportFlags {
             results.push(write_html(file, outcome, settings));
         }
         if let Some(path) = &self.gradescope {
-            results.push(write_gradescope(path, outcome, report));
+            results.push(write_gradescope(path, outcome));
         }
         results.into_iter().collect()
     }
@@ -288,17 +309,13 @@ fn write_html(
 
 /// Writes a Gradescope file to `path`. For a class, `path` is a directory with one file for each
 /// submission, because Gradescope shows a file to the student whom it belongs to.
-fn write_gradescope(
-    path: &Path,
-    outcome: &CommandOutcome,
-    report: &TestReport,
-) -> Result<(), FatalError> {
+fn write_gradescope(path: &Path, outcome: &CommandOutcome) -> Result<(), FatalError> {
     let class = match &outcome.document {
         ResultDocument::Class(class) => class,
         ResultDocument::Grade(grade) => {
             return write_report(path, render::grade_to_gradescope(grade));
         }
-        _ => return write_report(path, report.to_gradescope()),
+        _ => unreachable!("the flag is refused for a result without a score"),
     };
 
     std::fs::create_dir_all(path).map_err(|error| {
