@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use schemars::JsonSchema;
 use serde::Deserialize;
+use workloads::syntax::TomlFile;
 
 use super::error::{PrepareError, PrepareErrorKind};
 use super::project::read_source;
@@ -12,8 +14,8 @@ use super::project::read_source;
 pub const PROJECT_FILE: &str = "splitbrain.toml";
 
 /// The contents of the file.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
+#[derive(Debug, Default, Deserialize, JsonSchema)]
+#[serde(default)]
 pub struct ProjectFile {
     /// A shell command that builds all programs.
     pub build: Option<String>,
@@ -25,15 +27,10 @@ impl ProjectFile {
     /// Reads the file in `root`. A missing file sets nothing.
     pub(super) fn load(root: &Path) -> Result<Self, PrepareError> {
         let text = read_source(&root.join(PROJECT_FILE));
-        toml::from_str(&text).map_err(|error| {
-            let offset = error.span().map_or(0, |span| span.start);
-            let newline_count = text
-                .bytes()
-                .take(offset)
-                .filter(|byte| *byte == b'\n')
-                .count();
-            let line = newline_count + 1;
-            Self::error(&format!("line {line}: {}", error.message()))
+        TomlFile::parse(&text, |_, project| project).map_err(|invalid| {
+            // The reason must fit into a row of the class's table.
+            let first = &invalid.errors[0];
+            Self::error(&format!("line {}: {}", first.line, first.message))
         })
     }
 

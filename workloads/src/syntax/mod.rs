@@ -3,4 +3,4 @@
 pub(crate) mod pattern;
 pub(crate) mod toml_file;
 
-pub use toml_file::{FileError, FileErrors};
+pub use toml_file::{FileError, FileErrors, TableCursor, TomlFile};

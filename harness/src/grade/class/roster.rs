@@ -7,8 +7,10 @@ use regex::Regex;
 use results::Exit;
 use results::campaign::Shard;
 use sandbox::lookup;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use workloads::options::unknown_name_message;
+use workloads::syntax::{TableCursor, TomlFile};
 
 use crate::error::FatalError;
 use crate::prepare::{BuildOptions, PathPattern, Upload, decode_name};
@@ -59,8 +61,7 @@ pub(super) struct RosterEntry {
 }
 
 /// One table of the `--overrides` file.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
+#[derive(Deserialize, JsonSchema)]
 struct Override {
     program: Option<String>,
     build: Option<String>,
@@ -178,22 +179,27 @@ fn contains(entry: &Path, path: &Path) -> bool {
 pub(super) fn apply_overrides(roster: &mut [RosterEntry], file: &Path) -> Result<(), FatalError> {
     let text = std::fs::read_to_string(file)
         .map_err(|error| FatalError::new(Exit::NoInput, format!("{}: {error}", file.display())))?;
-    let invalid = |reason: String| {
-        let message = format!("invalid overrides file {}: {reason}", file.display());
-        FatalError::new(Exit::Config, message)
-    };
-    let overrides: BTreeMap<String, Override> =
-        toml::from_str(&text).map_err(|error| invalid(error.to_string()))?;
+    TomlFile::parse(&text, |toml, overrides| {
+        override_entries(roster, overrides, &mut toml.cursor(""));
+    })
+    .map_err(|errors| FatalError::invalid_file("overrides", &file.to_string_lossy(), &errors))
+}
 
+fn override_entries(
+    roster: &mut [RosterEntry],
+    overrides: BTreeMap<String, Override>,
+    cursor: &mut TableCursor<'_, '_>,
+) {
     for (name, table) in overrides {
         let Some(entry) = roster.iter_mut().find(|entry| entry.name == name) else {
             let known = roster.iter().map(|entry| entry.name.as_str());
-            return Err(invalid(unknown_name_message("submission", &name, known)));
+            cursor.error(&name, unknown_name_message("submission", &name, known));
+            continue;
         };
         if let Some(pattern) = &table.program
             && let Err(error) = PathPattern::new(pattern)
         {
-            return Err(invalid(format!("`program` of {name}: {error}")));
+            cursor.error(&name, format!("`program` of {name}: {error}"));
         }
 
         entry.args = table.args;
@@ -204,7 +210,6 @@ pub(super) fn apply_overrides(roster: &mut [RosterEntry], file: &Path) -> Result
             entry.options.build = table.build;
         }
     }
-    Ok(())
 }
 
 #[cfg(test)]
@@ -269,5 +274,20 @@ mod tests {
                 "roeann_12346_67892_hw-2.tar.gz: hw.tar.gz",
             ]
         );
+    }
+
+    #[test]
+    fn overrides_file_reports_every_mistake_with_its_line() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "[ada]\nbiuld = 'make'\n['bob.py']\nargs = []").unwrap();
+
+        let message = apply_overrides(&mut [], file.path()).unwrap_err().message;
+
+        for part in [
+            "line 2, column 1: unknown key `biuld` in [ada]: did you mean `build`?",
+            "line 3, column 1: unknown submission `bob.py`",
+        ] {
+            assert!(message.contains(part), "{message}");
+        }
     }
 }

@@ -25,6 +25,9 @@ use deserialize::ValidValue;
 pub use error::{FileError, FileErrors};
 pub(crate) use schema::strict_schema;
 
+/// The number of errors that are kept. Each holds a source line, and a file may be hostile.
+const MAX_ERRORS: usize = 100;
+
 /// Returns `N` as a `T`. Provides numeric defaults for `#[serde(default = "...")]`.
 pub(crate) fn number<const N: u16, T: From<u16>>() -> T {
     N.into()
@@ -50,7 +53,7 @@ pub(crate) fn is_valid_name(name: &str) -> bool {
 type SpannedValue<'a> = Spanned<DeValue<'a>>;
 
 /// A TOML file that is being validated, with the errors found so far.
-pub(crate) struct TomlFile<'a> {
+pub struct TomlFile<'a> {
     text: &'a str,
     root: SpannedValue<'a>,
     errors: Vec<FileError>,
@@ -64,7 +67,7 @@ impl<'a> TomlFile<'a> {
     /// # Errors
     ///
     /// Returns all errors, sorted by position.
-    pub(crate) fn parse<T: DeserializeOwned + JsonSchema, U>(
+    pub fn parse<T: DeserializeOwned + JsonSchema, U>(
         text: &'a str,
         check: impl FnOnce(&mut Self, T) -> U,
     ) -> Result<U, FileErrors> {
@@ -95,7 +98,7 @@ impl<'a> TomlFile<'a> {
             errors: Vec::new(),
         };
 
-        for error in &syntax_errors {
+        for error in syntax_errors.iter().take(MAX_ERRORS) {
             let error = FileError::syntax(text, &error.span().unwrap_or(0..0), error.message());
             // A syntax error causes follow-up errors on the same line, so keep only the first.
             if file.errors.iter().all(|other| other.line != error.line) {
@@ -123,8 +126,10 @@ impl<'a> TomlFile<'a> {
 
     /// Reports an error at the byte range `span`.
     pub(crate) fn error(&mut self, span: Range<usize>, message: impl Into<String>) {
-        self.errors
-            .push(FileError::new(self.text, &span, message.into()));
+        if self.errors.len() < MAX_ERRORS {
+            self.errors
+                .push(FileError::new(self.text, &span, message.into()));
+        }
     }
 
     /// Returns whether any error has been reported.
@@ -173,7 +178,7 @@ impl<'a> TomlFile<'a> {
 
     /// Returns a cursor for the table at a dotted path such as `item.0`. Path segments that do not
     /// exist are skipped.
-    pub(crate) fn cursor<'f>(&'f mut self, path: &str) -> TableCursor<'f, 'a> {
+    pub fn cursor<'f>(&'f mut self, path: &str) -> TableCursor<'f, 'a> {
         let mut table = &self.root;
         for segment in path.split('.') {
             let next = match table.get_ref() {
@@ -191,7 +196,7 @@ impl<'a> TomlFile<'a> {
 }
 
 /// A table of a [`TomlFile`], used to test for keys and to report errors at their positions.
-pub(crate) struct TableCursor<'f, 'a> {
+pub struct TableCursor<'f, 'a> {
     file: &'f mut TomlFile<'a>,
     table: SpannedValue<'a>,
 }
@@ -266,7 +271,7 @@ impl TableCursor<'_, '_> {
 
     /// Reports an error at the value of `key`, or at the whole table if the key is absent.
     /// Suppresses follow-up errors about a value that was already rejected.
-    pub(crate) fn error(&mut self, key: &str, message: impl Into<String>) {
+    pub fn error(&mut self, key: &str, message: impl Into<String>) {
         self.report(key, "", message.into());
     }
 

@@ -30,8 +30,9 @@ impl<'a> TomlFile<'a> {
                 let mut valid = DeTable::new();
                 for (key, value) in table {
                     let entry_path = format!("{path}.{}", key.get_ref());
+                    let entry_path = entry_path.trim_start_matches('.');
                     let entry_schema = &schema["additionalProperties"];
-                    if let Some(value) = self.recover(&entry_path, entry_schema, value) {
+                    if let Some(value) = self.recover(entry_path, entry_schema, value) {
                         valid.insert(key, value);
                     }
                 }
