@@ -10,6 +10,7 @@ use results::run_dir::{DirLock, PLAN_FILE, disk_usage, remove_tree};
 use results::store::{self, IndexedRun, RetentionPolicy, RunFilter, StoreEntry};
 use results::{Exit, render};
 use serde_json::json;
+use workloads::options::duration::{DurationError, Seconds};
 use workloads::random::Seed;
 
 use super::FatalError;
@@ -92,13 +93,12 @@ pub(crate) fn unpack_if_bundle(run: &Path) -> Result<PathBuf, FatalError> {
 }
 
 /// Parses an age such as `12h`, and returns the Unix time that long ago, in seconds.
-fn parse_age(text: &str) -> Result<i64, String> {
-    if let Ok(age) = text.parse::<jiff::Span>()
-        && let Ok(time) = now().checked_sub(age.abs())
-    {
-        return Ok(time.timestamp().as_second());
+fn parse_age(text: &str) -> Result<i64, DurationError> {
+    // Reading `--older-than 30` as seconds would delete nearly everything.
+    if text.parse::<f64>().is_ok() {
+        return Err(DurationError::Syntax(text.to_owned()));
     }
-    Err("expected a duration such as 90m, 12h or 30d".to_owned())
+    Ok(now().timestamp().as_second() - Seconds::<u64>::parse(text)? as i64)
 }
 
 /// The filters of `splitbrain list runs`.
@@ -125,8 +125,8 @@ pub(crate) struct RunFilters {
     #[arg(long)]
     seed: Option<Seed>,
 
-    /// Include only runs newer than AGE, such as 12h or 30d.
-    #[arg(long, value_name = "AGE", value_parser = parse_age)]
+    /// Include only runs newer than this, such as 12h or 30d.
+    #[arg(long, value_name = "DURATION", value_parser = parse_age)]
     since: Option<i64>,
 
     /// Show at most the N newest runs [default: 50]
@@ -221,14 +221,14 @@ fn format_run(run: &IndexedRun, width: usize) -> String {
 /// Arguments of `splitbrain prune`.
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("retention").required(true).multiple(true)))]
-#[command(override_usage = "splitbrain prune <--older-than AGE|--keep N|--max-size MB> [DIR]")]
+#[command(override_usage = "splitbrain prune <--older-than DURATION|--keep N|--max-size MB> [DIR]")]
 pub(crate) struct PruneArgs {
     /// Results directory.
     #[arg(value_name = "DIR", default_value = DEFAULT_STORE_DIR)]
     store: PathBuf,
 
-    /// Delete results older than AGE, such as 12h or 30d.
-    #[arg(long, value_name = "AGE", value_parser = parse_age, group = "retention")]
+    /// Delete results older than this, such as 12h or 30d.
+    #[arg(long, value_name = "DURATION", value_parser = parse_age, group = "retention")]
     older_than: Option<i64>,
 
     /// Keep the N newest results.

@@ -6,6 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use sandbox::lookup;
 use serde::{Deserialize, Serialize};
+use workloads::options::duration::Seconds;
 
 use super::is_archive;
 use super::pattern::{PathPattern, PatternError};
@@ -27,13 +28,9 @@ pub struct BuildOptions {
     #[arg(long, value_name = "COMMAND")]
     pub build: Option<String>,
 
-    /// CPU time limit for each build, in seconds.
-    #[arg(
-        long,
-        value_name = "S",
-        default_value_t = DEFAULT_BUILD_LIMIT_S,
-        value_parser = clap::value_parser!(u32).range(1..)
-    )]
+    /// CPU time limit for each build (bare number: s) [default: 10m]
+    #[arg(long, value_name = "DURATION", value_parser = Seconds::<u32>::parse_limit)]
+    #[arg(default_value_t = DEFAULT_BUILD_LIMIT_S, hide_default_value = true)]
     pub(super) build_limit: u32,
 
     /// Whether to build with the race detector.

@@ -1,6 +1,7 @@
 //! The time limit and sandbox flags, shared by all commands that run programs.
 
 use clap::{Args, FromArgMatches};
+use workloads::options::duration::Seconds;
 
 use crate::error::FatalError;
 use crate::program::Settings;
@@ -11,15 +12,16 @@ use crate::supervisor::cancellation::RunLimits;
 /// violation has already been established.
 #[derive(Debug, Args, Clone)]
 pub(crate) struct LimitFlags {
-    /// Stop a run after S seconds of real time [default: 300 plus twice the run's time limit]
-    #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..))]
+    /// Stop a run after this much real time (bare number: s) [default: 5m plus twice the run's time
+    /// limit]
+    #[arg(long, value_name = "DURATION", value_parser = Seconds::<u64>::parse_limit)]
     pub(crate) wall_limit: Option<u64>,
 
-    /// Stop a run when a node has used S seconds of CPU time [default: 60 plus twice the run's time
-    /// limit]. If a node computes for S/2 seconds without making a system call while a request is
-    /// pending, it is reported as stuck in an infinite loop. Without this option, the request
-    /// timeout is used instead of S/2.
-    #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..))]
+    /// Stop a run when a node has used this much CPU time (bare number: s) [default: 1m plus twice
+    /// the run's time limit]. If a node computes for half of it without making a system call while
+    /// a request is pending, it is reported as stuck in an infinite loop. Without this option, that
+    /// happens after the request timeout.
+    #[arg(long, value_name = "DURATION", value_parser = Seconds::<u64>::parse_limit)]
     cpu_limit: Option<u64>,
 
     #[command(flatten)]

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::event::{Event, FaultEvent, MessageEvent, MessageEventKind};
 use crate::fault::Fault;
+use crate::options::duration::Seconds;
 use crate::options::{DEFAULT_NEMESIS_DELAY_MS, NemesisTarget, RunOptions};
 
 /// The timing that suites and swarm testing are written for. With timeouts of 150 to 300 ms, the
@@ -112,7 +113,7 @@ fn stretch_schedule(options: &RunOptions, scale: f64) -> Option<String> {
         for table in tables {
             for key in ["at_s", "for_s", "every_s"] {
                 if let Some(time) = table.get_mut(key) {
-                    let seconds = as_number(time)?;
+                    let seconds = Seconds::<f64>::deserialize(time.clone()).ok()?;
                     *time = (seconds * scale).into();
                     has_times = true;
                 }
@@ -129,15 +130,6 @@ fn stretch_schedule(options: &RunOptions, scale: f64) -> Option<String> {
         .as_table_mut()?;
     file_options.insert("time_limit".to_owned(), options.time_limit.into());
     Some(file.to_string())
-}
-
-/// Returns the value of a float or an integer.
-fn as_number(value: &toml::Value) -> Option<f64> {
-    match *value {
-        toml::Value::Float(number) => Some(number),
-        toml::Value::Integer(number) => Some(number as f64),
-        _ => None,
-    }
 }
 
 fn round_scale(scale: f64) -> f64 {

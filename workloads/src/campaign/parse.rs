@@ -13,6 +13,7 @@ use super::plan::{Campaign, MatrixCell, ProgramSpec};
 use super::{Timing, swarm};
 use crate::loader::registry::{canonical_workload_name, workload_by_name};
 use crate::loader::scenarios::{ScenarioResolver, resolve_scenario, scenario_of};
+use crate::options::duration::Minutes;
 use crate::options::{MIN_POSITIVE, RunOptions, unknown_name_message};
 use crate::random::Seed;
 use crate::syntax::toml_file::{FileErrors, TableCursor, TomlFile, strict_schema};
@@ -45,6 +46,7 @@ struct CampaignSection {
     #[schemars(range(min = 1, max = MAX_RUNS))]
     seeds: Option<u32>,
     /// Time budget in minutes. No new run starts after it expires.
+    #[serde(default, with = "Minutes::<Option<f64>>")]
     #[schemars(range(min = MIN_POSITIVE, max = 1_000_000))]
     minutes: Option<f64>,
     /// Fraction of runs that may fail for each combination of program and options.

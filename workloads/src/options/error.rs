@@ -1,7 +1,5 @@
 //! The errors for names and option values that a user has mistyped.
 
-use super::{similar_names, unknown_name_message};
-
 /// A name that is not among the known ones. The message suggests similar names, or lists them all.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{}", unknown_name_message(noun, name, known.iter().map(String::as_str)))]
@@ -56,7 +54,7 @@ pub enum ParseOptionError {
 #[derive(Debug, thiserror::Error)]
 pub enum AssignError {
     /// The argument has no `=`.
-    #[error("expected KEY=VALUE, such as nemesis_delay=200")]
+    #[error("expected KEY=VALUE, such as nemesis_delay=200ms")]
     MissingValue,
     /// No option has the key.
     #[error(transparent)]
@@ -64,4 +62,49 @@ pub enum AssignError {
     /// The value does not have the type of the option.
     #[error(transparent)]
     InvalidValue(#[from] serde_json::Error),
+}
+
+/// Formats an error message for an unknown name. Suggests similar names from `known`, or lists them
+/// all if none is similar.
+#[must_use]
+pub fn unknown_name_message<'a>(
+    noun: &str,
+    text: &str,
+    known: impl Iterator<Item = &'a str>,
+) -> String {
+    let mut names = Vec::new();
+    for name in known {
+        names.push(name);
+    }
+    format_unknown_name(noun, text, &names)
+}
+
+/// The part of [`unknown_name_message`] that is not compiled again for each type of iterator.
+fn format_unknown_name(noun: &str, text: &str, known: &[&str]) -> String {
+    let similar = similar_names(text, known);
+    let hint = if similar.is_empty() {
+        format!("expected one of {}", known.join(", "))
+    } else {
+        format!("did you mean {}?", similar.join(" or "))
+    };
+    format!("unknown {noun} `{text}`: {hint}")
+}
+
+/// Returns up to three names from `known` that resemble `text`, ordered by decreasing Jaro-Winkler
+/// similarity.
+#[must_use]
+pub fn similar_names<'a>(text: &str, known: &[&'a str]) -> Vec<&'a str> {
+    const MIN_SIMILARITY: f64 = 0.75;
+    const MAX_NAMES: usize = 3;
+
+    let mut ranking: Vec<(f64, &str)> = Vec::new();
+    for &name in known {
+        let similarity = strsim::jaro_winkler(text, name);
+        if similarity > MIN_SIMILARITY {
+            let rank = ranking.partition_point(|&(other, _)| other >= similarity);
+            ranking.insert(rank, (similarity, name));
+            ranking.truncate(MAX_NAMES);
+        }
+    }
+    ranking.iter().map(|&(_, name)| name).collect()
 }

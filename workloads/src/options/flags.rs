@@ -130,7 +130,7 @@ mod tests {
     #[test]
     fn invalid_assignments_are_rejected() {
         let error = |text| RunOptions::default().assign(text).expect_err(text);
-        insta::assert_snapshot!(error("rate"), @"expected KEY=VALUE, such as nemesis_delay=200");
+        insta::assert_snapshot!(error("rate"), @"expected KEY=VALUE, such as nemesis_delay=200ms");
         assert!(
             error("servces=false")
                 .to_string()

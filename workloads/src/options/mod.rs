@@ -3,6 +3,7 @@
 mod check_only;
 mod consistency_models;
 mod date;
+pub mod duration;
 mod error;
 mod flags;
 mod keywords;
@@ -21,10 +22,13 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
 use crate::fault::Fault;
+use duration::{Millis, Seconds};
 
 pub use consistency_models::ConsistencyModels;
 pub use date::StartDate;
-pub use error::{AssignError, ParseOptionError, UnknownNameError};
+pub use error::{
+    AssignError, ParseOptionError, UnknownNameError, similar_names, unknown_name_message,
+};
 pub use flags::argument_name;
 pub use keywords::{LatencyDist, Liveness, NemesisTarget, Topology};
 pub use range::{
@@ -54,21 +58,26 @@ pub struct RunOptions {
     /// Total operations per second across all clients. 0 disables client operations.
     pub rate: f64,
     /// Duration of the workload, in seconds.
+    #[serde(with = "Seconds::<f64>")]
     pub time_limit: f64,
     /// Mean latency between nodes, in milliseconds. By default, each message has a random latency
     /// of up to 10 ms, and each link delivers messages in order.
+    #[serde(with = "Millis::<Option<f64>>")]
     pub latency: Option<f64>,
     /// Distribution of latencies around the mean.
     pub latency_dist: LatencyDist,
     /// The faults to inject.
     pub nemesis: Vec<Fault>,
     /// Mean time between fault transitions (a fault starting or ending), in seconds.
+    #[serde(with = "Seconds::<f64>")]
     pub nemesis_interval: f64,
     /// Mean duration of a fault, in seconds. Defaults to `nemesis_interval`.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(with = "Seconds::<Option<f64>>")]
     pub nemesis_duration: Option<f64>,
     /// Longest delay that a fault adds to a message, in milliseconds. Defaults to 500.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(with = "Millis::<Option<f64>>")]
     pub nemesis_delay: Option<f64>,
     /// The number of packets of your own tests over which random faults are spread evenly. A
     /// campaign measures it. By default, faults are densest at the start.
@@ -123,16 +132,21 @@ pub struct RunOptions {
     /// outcome.
     pub service_failure: f64,
     /// Client request timeout, in milliseconds.
+    #[serde(with = "Millis::<u64>")]
     pub timeout: u64,
     /// Timeout for a node's response to `init`, in milliseconds.
+    #[serde(with = "Millis::<u64>")]
     pub init_timeout: u64,
     /// Maximum time to wait for the nodes to converge at the end of the run, in seconds.
+    #[serde(with = "Seconds::<f64>")]
     pub recovery: f64,
     /// Maximum allowed number of inter-node messages per operation.
     pub max_msgs_per_op: Option<f64>,
     /// Maximum allowed median latency, in milliseconds.
+    #[serde(with = "Millis::<Option<f64>>")]
     pub max_latency_median: Option<f64>,
     /// Maximum allowed latency, in milliseconds.
+    #[serde(with = "Millis::<Option<f64>>")]
     pub max_latency_max: Option<f64>,
     /// Accept everything that Maelstrom accepts, and report non-message lines on stdout as warnings
     /// instead of failures.
@@ -143,6 +157,7 @@ pub struct RunOptions {
     /// The longest time for which exploration stalls a thread, in milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
+    #[serde(with = "Millis::<Option<u32>>")]
     pub max_stall: Option<u32>,
     /// Stop the run as soon as a violation is certain.
     pub stop_on_violation: bool,
@@ -398,51 +413,6 @@ where
         Value::String(text) => text.parse().map_err(D::Error::custom),
         other => other.to_string().parse().map_err(D::Error::custom),
     }
-}
-
-/// Formats an error message for an unknown name. Suggests similar names from `known`, or lists them
-/// all if none is similar.
-#[must_use]
-pub fn unknown_name_message<'a>(
-    noun: &str,
-    text: &str,
-    known: impl Iterator<Item = &'a str>,
-) -> String {
-    let mut names = Vec::new();
-    for name in known {
-        names.push(name);
-    }
-    format_unknown_name(noun, text, &names)
-}
-
-/// The part of [`unknown_name_message`] that is not compiled again for each type of iterator.
-fn format_unknown_name(noun: &str, text: &str, known: &[&str]) -> String {
-    let similar = similar_names(text, known);
-    let hint = if similar.is_empty() {
-        format!("expected one of {}", known.join(", "))
-    } else {
-        format!("did you mean {}?", similar.join(" or "))
-    };
-    format!("unknown {noun} `{text}`: {hint}")
-}
-
-/// Returns up to three names from `known` that resemble `text`, ordered by decreasing Jaro-Winkler
-/// similarity.
-#[must_use]
-pub fn similar_names<'a>(text: &str, known: &[&'a str]) -> Vec<&'a str> {
-    const MIN_SIMILARITY: f64 = 0.75;
-    const MAX_NAMES: usize = 3;
-
-    let mut ranking: Vec<(f64, &str)> = Vec::new();
-    for &name in known {
-        let similarity = strsim::jaro_winkler(text, name);
-        if similarity > MIN_SIMILARITY {
-            let rank = ranking.partition_point(|&(other, _)| other >= similarity);
-            ranking.insert(rank, (similarity, name));
-            ranking.truncate(MAX_NAMES);
-        }
-    }
-    ranking.iter().map(|&(_, name)| name).collect()
 }
 
 #[cfg(test)]

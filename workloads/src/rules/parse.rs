@@ -9,6 +9,7 @@ use serde_json::Value;
 use super::field_coverage::{ALTERNATIVES_HINT, is_typo_of};
 use super::rule::{ENVELOPE_VARIABLES, MessagePattern, Quorum, Rule, RuleCondition};
 use crate::client::http::lowercase_header_names;
+use crate::options::duration::Seconds;
 use crate::options::{MAX_DURATION_S, MIN_POSITIVE};
 use crate::syntax::pattern::raw::{one_or_many, parse_message, parse_pattern, validate_operands};
 use crate::syntax::pattern::{Pattern, VarName, to_plain_string};
@@ -49,6 +50,7 @@ pub(crate) struct RawRule {
     #[schemars(range(min = 1, max = 1_000_000))]
     at_least: Option<usize>,
     /// The rule's time window, in seconds.
+    #[serde(default, with = "Seconds::<Option<f64>>")]
     #[schemars(range(min = MIN_POSITIVE, max = MAX_DURATION_S))]
     within_s: Option<f64>,
     /// Whether the rule applies only to the final operations, which are repeated until it holds or

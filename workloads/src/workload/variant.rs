@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use strum::{EnumMessage, EnumString, IntoStaticStr, VariantArray};
 
+use crate::options::duration::Millis;
 use crate::options::unknown_name_message;
 use crate::syntax::toml_file::{TableCursor, TomlFile, single_line};
 
@@ -135,6 +136,7 @@ pub struct VariantTable {
     /// The reason why this correct variant may lose points.
     forbidden: Option<String>,
     /// The delay of a slow or batching variant in milliseconds, instead of the default.
+    #[serde(default, with = "Millis::<Option<u64>>")]
     #[schemars(range(min = 1, max = 3_600_000))]
     pub delay_ms: Option<u64>,
     /// The items of the suite to which this table applies. The default is all items.

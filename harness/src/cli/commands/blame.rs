@@ -7,6 +7,7 @@ use clap::Args;
 use results::Exit;
 use results::document::BlameFinding;
 use results::run_dir::REPORT_FILE;
+use workloads::options::duration::Seconds;
 
 use crate::cli::flags::format::Format;
 use crate::cli::flags::rerun_program::RerunProgram;
@@ -28,22 +29,23 @@ pub(crate) struct BlameArgs {
     #[command(flatten)]
     program: RerunProgram,
 
-    /// Count failures up to S seconds after the original one.
+    /// Count failures up to this long after the original one (bare number: s).
     ///
-    /// The default is the mean duration of the run's faults, but at least 1. It is shortened
+    /// The default is the mean duration of the run's faults, but at least 1s. It is shortened
     /// automatically for a bug that most seeds hit sooner or later. Use a longer horizon for a bug
     /// whose effect takes long to show. With this flag, the search goes on even if the failure is
     /// likely from the start.
-    #[arg(long, value_name = "S", value_parser = super::log::parse_time_ns)]
+    #[arg(long, value_name = "DURATION", value_parser = super::log::parse_time_ns)]
     horizon: Option<u64>,
 
     /// Maximum number of runs to try.
     #[arg(long, value_name = "N", default_value_t = DEFAULT_MAX_RUNS)]
     max_runs: u32,
 
-    /// Maximum search time in seconds.
-    #[arg(long, value_name = "S", default_value_t = 300)]
-    timeout: u64,
+    /// Maximum search time (bare number: s).
+    #[arg(long, value_name = "DURATION", value_parser = Seconds::<Duration>::parse)]
+    #[arg(default_value = "5m")]
+    timeout: Duration,
 
     /// Number of runs to execute in parallel [default: number of CPUs]
     #[arg(long, short, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
@@ -73,7 +75,7 @@ pub(crate) fn run(
     let (program, settings) = args.program.resolve(&recorded, "blame", &run, settings)?;
     let limits = SearchLimits {
         max_runs: args.max_runs,
-        timeout: Duration::from_secs(args.timeout),
+        timeout: args.timeout,
     };
 
     let mut executor = Executor::new(args.limits.to_run_limits(), args.jobs, *output, &settings)?;

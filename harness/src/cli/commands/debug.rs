@@ -36,8 +36,8 @@ pub(crate) struct DebugArgs {
     #[arg(long, value_name = "ID", group = "point")]
     message: Option<u64>,
 
-    /// Stop at this virtual time, in seconds.
-    #[arg(long, value_name = "S", group = "point", value_parser = parse_time_ns)]
+    /// Stop at this virtual time (bare number: s).
+    #[arg(long, value_name = "DURATION", group = "point", value_parser = parse_time_ns)]
     at: Option<u64>,
 
     /// The process to debug, such as n1.

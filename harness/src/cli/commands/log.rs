@@ -12,6 +12,7 @@ use results::Exit;
 use results::quote::escape_and_truncate_end;
 use results::timeline::{Entry, Timeline, select_causes};
 use workloads::Event;
+use workloads::options::duration::{DurationError, Seconds};
 use workloads::scenario::Layout;
 
 use crate::cli::flags::format::Format;
@@ -49,12 +50,12 @@ pub(crate) struct LogArgs {
     #[arg(long = "type", value_name = "TYPES", value_delimiter = ',')]
     types: Vec<String>,
 
-    /// Start at this time, in seconds.
-    #[arg(long, value_name = "S", value_parser = parse_time_ns)]
+    /// Start at this time (bare number: s).
+    #[arg(long, value_name = "DURATION", value_parser = parse_time_ns)]
     from: Option<u64>,
 
-    /// End at this time, in seconds.
-    #[arg(long, value_name = "S", value_parser = parse_time_ns)]
+    /// End at this time (bare number: s).
+    #[arg(long, value_name = "DURATION", value_parser = parse_time_ns)]
     to: Option<u64>,
 
     /// Output format. JSON has one object per line.
@@ -62,11 +63,9 @@ pub(crate) struct LogArgs {
     format: Format,
 }
 
-/// Parses a time in seconds.
-pub(super) fn parse_time_ns(text: &str) -> Result<u64, Box<dyn std::error::Error + Send + Sync>> {
-    let seconds = text.trim_end_matches('s').parse()?;
-    let duration = Duration::try_from_secs_f64(seconds)?;
-    Ok(u64::try_from(duration.as_nanos())?)
+/// Parses a time since the start of a run.
+pub(super) fn parse_time_ns(text: &str) -> Result<u64, DurationError> {
+    Ok(Seconds::<Duration>::parse(text)?.as_nanos() as u64)
 }
 
 /// Returns the index of the argument of `--node`, or an error that lists the valid ones.

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use results::Exit;
+use workloads::options::duration::Seconds;
 
 use crate::cli::flags::format::Format;
 use crate::cli::flags::rerun_program::RerunProgram;
@@ -35,9 +36,12 @@ pub(crate) struct ShrinkArgs {
     #[arg(long, value_name = "N", default_value_t = 500)]
     pub(crate) max_runs: u32,
 
-    /// Maximum time in seconds. A run that is then in progress is stopped.
-    #[arg(long, value_name = "S", default_value_t = 300)]
-    pub(crate) timeout: u64,
+    /// Maximum search time (bare number: s).
+    ///
+    /// A run that is then in progress is stopped.
+    #[arg(long, value_name = "DURATION", value_parser = Seconds::<Duration>::parse)]
+    #[arg(default_value = "5m")]
+    pub(crate) timeout: Duration,
 
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
@@ -63,7 +67,7 @@ pub(crate) fn run(
     let (program, settings) = args.program.resolve(&recorded, "shrink", &run, settings)?;
     let limits = SearchLimits {
         max_runs: args.max_runs,
-        timeout: Duration::from_secs(args.timeout),
+        timeout: args.timeout,
     };
     let mut executor = Executor::new(args.limits.to_run_limits(), None, *output, &settings)?;
     let shrunk = shrink(&recorded, &program, args.out.clone(), limits, &mut executor)?;

@@ -4,6 +4,7 @@ use clap::Args;
 use serde::Serialize;
 use serde_json::json;
 use workloads::fault::Fault;
+use workloads::options::duration::{Millis, Seconds};
 use workloads::options::{
     Concurrency, ConsistencyModels, LatencyDist, Liveness, NemesisTarget, Topology,
     UnknownNameError,
@@ -38,12 +39,14 @@ pub(crate) struct RunFlags {
     #[arg(long, value_name = "R", allow_negative_numbers = true)]
     rate: Option<f64>,
 
-    /// Test duration in seconds [default: 60]
-    #[arg(long, value_name = "S", allow_negative_numbers = true)]
+    /// Test duration (bare number: s) [default: 60s]
+    #[arg(long, value_name = "DURATION", value_parser = Seconds::<f64>::parse)]
+    #[arg(allow_negative_numbers = true)]
     time_limit: Option<f64>,
 
-    /// Mean latency between nodes, in milliseconds [default: a random delay of up to 10 ms]
-    #[arg(long, value_name = "MS", allow_negative_numbers = true)]
+    /// Mean latency between nodes (bare number: ms) [default: a random delay of up to 10ms]
+    #[arg(long, value_name = "DURATION", value_parser = Millis::<f64>::parse)]
+    #[arg(allow_negative_numbers = true)]
     latency: Option<f64>,
 
     /// Latency distribution: constant, uniform or exponential [default: constant]
@@ -56,8 +59,9 @@ pub(crate) struct RunFlags {
     #[arg(long, value_name = "FAULTS", value_parser = parse_faults)]
     nemesis: Option<Vec<FaultList>>,
 
-    /// Mean duration of each fault and each gap between faults, in seconds [default: 10]
-    #[arg(long, value_name = "S", allow_negative_numbers = true)]
+    /// Mean duration of each fault and each gap between faults (bare number: s) [default: 10s]
+    #[arg(long, value_name = "DURATION", value_parser = Seconds::<f64>::parse)]
+    #[arg(allow_negative_numbers = true)]
     nemesis_interval: Option<f64>,
 
     /// Require a successful write on every node at the end (all), or leave a minority broken and
@@ -101,12 +105,12 @@ pub(crate) struct RunFlags {
     #[arg(long, value_name = "P", allow_negative_numbers = true)]
     duplicate: Option<f64>,
 
-    /// Client request timeout in milliseconds [default: 5000]
-    #[arg(long, value_name = "MS")]
+    /// Client request timeout (bare number: ms) [default: 5s]
+    #[arg(long, value_name = "DURATION", value_parser = Millis::<u64>::parse)]
     timeout: Option<u64>,
 
-    /// Timeout for a node's response to init, in milliseconds [default: 10000]
-    #[arg(long, value_name = "MS")]
+    /// Timeout for a node's response to init (bare number: ms) [default: 10s]
+    #[arg(long, value_name = "DURATION", value_parser = Millis::<u64>::parse)]
     init_timeout: Option<u64>,
 
     /// Randomize thread scheduling to expose races (virtual time only). A thread is suspended at
@@ -119,7 +123,7 @@ pub(crate) struct RunFlags {
     #[arg(long)]
     stop_on_violation: bool,
 
-    /// Set a run option by its key in suite files, such as nemesis_delay=200 or max_msgs_per_op=30
+    /// Set a run option by its key in suite files, such as nemesis_delay=2s or max_msgs_per_op=30
     /// (repeatable). Overrides flags that take one value. An empty VALUE unsets the option.
     #[arg(long = "option", value_name = "KEY=VALUE")]
     assignments: Vec<String>,

@@ -6,6 +6,7 @@ use clap::Args;
 use results::quote::shell_quote;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use workloads::options::duration::Seconds;
 use workloads::options::{Availability, argument_name, unknown_name_message};
 use workloads::scenario::IgnoredOption;
 use workloads::{RunOptions, resolve_scenario};
@@ -29,9 +30,10 @@ pub(crate) struct Strictness {
     #[arg(long, value_name = "FRACTION")]
     availability: Option<Availability>,
 
-    /// Maximum time to wait for the nodes to converge after the last fault, in seconds
-    /// [default: 10]
-    #[arg(long, value_name = "S", allow_negative_numbers = true)]
+    /// Maximum time to wait for the nodes to converge after the last fault (bare number: s)
+    /// [default: 10s]
+    #[arg(long, value_name = "DURATION", value_parser = Seconds::<f64>::parse)]
+    #[arg(allow_negative_numbers = true)]
     pub(crate) recovery: Option<f64>,
 
     /// Comma-separated checks to skip: progress, availability, side-channel, or any of the

@@ -70,7 +70,7 @@ pub(crate) fn shrink(
     runner.deadline = started_at.checked_add(limits.timeout.saturating_sub(started_at.elapsed()));
     if runner.is_out_of_time() {
         runner.executor.check_signal()?;
-        let timeout_s = limits.timeout.as_secs();
+        let timeout_s = limits.timeout.as_secs_f64();
         let text =
             format!("cannot shrink within {timeout_s} s: the runs are too slow. Raise --timeout.");
         return Err(FatalError::new(Exit::Unknown, text));

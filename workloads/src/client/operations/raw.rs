@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::exchange::RawExchange;
 use crate::options::MAX_DURATION_MS;
+use crate::options::duration::Millis;
 
 /// Settings that apply to all operations.
 #[derive(Default, Deserialize, JsonSchema)]
@@ -58,6 +59,7 @@ pub(crate) struct RawOp {
     pub(super) resend: f64,
     /// For the release of a lease: the time in milliseconds from the request until the lease
     /// expires. No message is sent.
+    #[serde(default, with = "Millis::<Option<u64>>")]
     #[schemars(range(min = 1, max = MAX_DURATION_MS))]
     pub(super) expires_ms: Option<u64>,
     /// For an operation without a model: whether it is read-only, so a timeout counts as a failure.

@@ -9,6 +9,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::{Case, CountedLine, DEFAULT_TIMEOUT_MS};
+use crate::options::duration::Millis;
 use crate::options::{MAX_DURATION_MS, unknown_name_message};
 use crate::syntax::pattern::to_plain_string;
 use crate::syntax::toml_file::{TableCursor, is_valid_name};
@@ -41,9 +42,11 @@ pub(crate) struct RawCase {
     peers: BTreeMap<String, PathBuf>,
     /// The pause after each input line and its response, in milliseconds. Defaults to 200 with
     /// multiple nodes.
+    #[serde(default, with = "Millis::<Option<u64>>")]
     #[schemars(range(min = 0, max = 10_000))]
     pause_ms: Option<u64>,
     /// The timeout in milliseconds, excluding pauses.
+    #[serde(default, with = "Millis::<Option<u64>>")]
     #[schemars(range(min = 1, max = MAX_DURATION_MS), extend("default" = DEFAULT_TIMEOUT_MS))]
     timeout_ms: Option<u64>,
 }

@@ -53,8 +53,10 @@ fn remove_empty_default(schema: &mut Schema) {
 fn remove_null(schema: &mut Schema) {
     if let Some(Value::Array(types)) = schema.get_mut("type") {
         types.retain(|name| name != "null");
-        let only = types.remove(0);
-        schema.insert("type".to_owned(), only);
+        if types.len() == 1 {
+            let only = types.remove(0);
+            schema.insert("type".to_owned(), only);
+        }
     }
 
     if let Some(Value::Array(alternatives)) = schema.get_mut("anyOf") {

@@ -5,6 +5,7 @@ use regex::Regex;
 use serde_json::Value;
 use toml::de::{DeInteger, DeValue};
 
+use crate::options::duration::{self, DurationError, UNIT_KEYWORD};
 use crate::options::unknown_name_message;
 
 /// Returns the schema of each variant of a table. A plain table has one variant, and a schema that
@@ -23,6 +24,10 @@ pub(super) fn matches_schema(schema: &Value, value: &DeValue<'_>) -> bool {
         return alternatives
             .iter()
             .any(|alternative| matches_schema(alternative, value));
+    }
+
+    if schema.get(UNIT_KEYWORD).is_some() {
+        return validate_duration(schema, value).is_ok();
     }
 
     let allows_type = |name: &str| schema["type"].as_str().is_none_or(|known| known == name);
@@ -45,6 +50,16 @@ pub(super) fn matches_schema(schema: &Value, value: &DeValue<'_>) -> bool {
         DeValue::Table(_) => allows_type("object"),
         DeValue::Datetime(_) => false,
     }
+}
+
+fn validate_duration(schema: &Value, value: &DeValue<'_>) -> Result<(), DurationError> {
+    let text = match value {
+        DeValue::String(text) => text.to_string(),
+        DeValue::Integer(integer) => integer_to_f64(integer).unwrap_or(f64::INFINITY).to_string(),
+        DeValue::Float(float) => float.as_str().to_owned(),
+        other => return Err(DurationError::Syntax(other.type_str().to_owned())),
+    };
+    duration::validate(&text, schema)
 }
 
 /// Returns whether `text` satisfies the `pattern`, `enum` and `const` keywords of `schema`.
@@ -82,6 +97,14 @@ fn enum_values(schema: &Value) -> Vec<&str> {
 
 /// Returns the error message for a value that does not satisfy `schema`.
 pub(super) fn describe_mismatch(schema: &Value, value: &DeValue<'_>) -> String {
+    // A key of a campaign's run takes either one value or a list.
+    let single = list_of(schema, "anyOf").first().unwrap_or(schema);
+    if single.get(UNIT_KEYWORD).is_some()
+        && let Err(error) = validate_duration(single, value)
+    {
+        return error.to_string();
+    }
+
     let allowed = enum_values(schema);
     if let Some(text) = value.as_str()
         && !allowed.is_empty()

@@ -11,6 +11,7 @@ use super::tables::NodeFile;
 use super::target_error::TargetError;
 use super::template::{Variables, variable_names};
 use super::traffic::{RawTraffic, TrafficCondition};
+use crate::options::duration::Seconds;
 use crate::options::{MAX_DURATION_S, MAX_POINTS, unknown_name_message};
 use crate::syntax::toml_file::{TableCursor, number};
 
@@ -146,7 +147,7 @@ pub(crate) struct RawCheck {
     points: u32,
     /// The time for which the condition is watched after the last foreground process exits, in
     /// seconds.
-    #[serde(default = "number::<5, f64>")]
+    #[serde(default = "number::<5, f64>", with = "Seconds::<f64>")]
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
     within_s: f64,
     /// The file to check, relative to the node's directory, or to the copy of the project if the

@@ -10,6 +10,7 @@ use super::target_error::TargetError;
 use super::traffic::compile_request_pattern;
 use super::transport::Transport;
 use crate::fault::{FailureMode, Fault, FaultParameters, LinkFault};
+use crate::options::duration::{Millis, Seconds};
 use crate::options::{MAX_DURATION_S, MAX_RATE, MIN_POSITIVE};
 use crate::syntax::toml_file::TableCursor;
 
@@ -55,6 +56,7 @@ pub(crate) struct RawFault {
     #[serde(default)]
     file: String,
     /// The latency that a `delay` or a `slow-disk` adds, in milliseconds.
+    #[serde(default, with = "Millis::<Option<f64>>")]
     #[schemars(range(min = MIN_POSITIVE, max = MAX_RATE))]
     latency_ms: Option<f64>,
     /// The probability that a `loss` drops a connection or a message.
@@ -70,16 +72,19 @@ pub(crate) struct RawFault {
     bytes_per_s: Option<f64>,
     /// The start, in seconds after all background processes are ready. By default, the fault is
     /// active from the beginning.
+    #[serde(default, with = "Seconds::<Option<f64>>")]
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
     at_s: Option<f64>,
     /// Starts the fault after a number of HTTP responses on a link.
     after_responses: Option<ResponseCount>,
     /// The duration in seconds.
+    #[serde(default, with = "Seconds::<Option<f64>>")]
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
     for_s: Option<f64>,
     /// Heals the fault after a number of further HTTP responses on a link.
     until_responses: Option<ResponseCount>,
     /// The period in seconds with which the fault repeats until `time_limit`.
+    #[serde(default, with = "Seconds::<Option<f64>>")]
     #[schemars(range(min = 0.1, max = MAX_DURATION_S))]
     every_s: Option<f64>,
     /// A foreground process. The fault is active while that process runs.

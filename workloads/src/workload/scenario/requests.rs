@@ -12,6 +12,7 @@ use super::layout::Layout;
 use super::{Scenario, ScenarioError};
 use crate::client::generator::{ClientContext, RunSetup, ScriptError};
 use crate::client::operations::RequiredOp;
+use crate::options::duration::Seconds;
 use crate::options::{MAX_DURATION_S, RunOptions, unknown_name_message};
 use crate::random::{RandomStream, Seed};
 use crate::syntax::pattern::raw::parse_template;
@@ -33,10 +34,11 @@ pub(crate) struct RawRequest {
     /// a new value that is drawn from the seed.
     body: Value,
     /// The time, in seconds after the nodes are ready.
-    #[serde(default)]
+    #[serde(default, with = "Seconds::<f64>")]
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
     at_s: f64,
     /// The period in seconds with which the request repeats until `time_limit`.
+    #[serde(default, with = "Seconds::<Option<f64>>")]
     #[schemars(range(min = 0.001, max = MAX_DURATION_S))]
     every_s: Option<f64>,
     /// The maximum number of times that a repeated request is sent to each node.

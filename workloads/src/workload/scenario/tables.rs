@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::transport::Transport;
 use crate::options::MAX_DURATION_S;
+use crate::options::duration::Seconds;
 use crate::syntax::toml_file::number;
 
 /// Maximum number of ports per process.
@@ -92,6 +93,7 @@ pub struct Process {
     pub(super) after: Vec<String>,
     /// Sends SIGTERM to this background process, this many seconds after the workload and the
     /// faults have ended. The final tasks and the checks then wait for its exit.
+    #[serde(default, with = "Seconds::<Option<f64>>")]
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
     pub(super) sigterm_after_s: Option<f64>,
     /// Whether the process runs until the end of the run. Otherwise it runs once, after the
@@ -112,6 +114,7 @@ pub struct Process {
     pub(super) on_exit: ExitPolicy,
     /// The time in which a foreground process must exit, in seconds. Defaults to 30, or to
     /// `time_limit` for a test that has a `dir` and is the only process.
+    #[serde(default, with = "Seconds::<Option<f64>>")]
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
     pub(super) timeout_s: Option<f64>,
     /// Whether a foreground process may be stopped after `timeout_s` without failing the run.

@@ -1,16 +1,18 @@
 //! The arguments of `splitbrain check`.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use checker::{AnomalyKind, Guarantee, Level, ModelKind};
 use clap::Args;
+use workloads::options::duration::Seconds;
 
 use crate::cli::flags::format::Format;
 use crate::cli::flags::level_name::LevelName;
 use crate::cli::flags::model_name::{ModelName, ModelNameParser};
 use crate::error::FatalError;
 
-const DEFAULT_TIMEOUT_S: u64 = 30;
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 const DEFAULT_SEARCH_MEMORY_MIB: usize = 1024;
 
 /// Arguments for `splitbrain check`.
@@ -84,10 +86,10 @@ pub(crate) struct CheckArgs {
     #[arg(long)]
     pub(super) smallest_first: bool,
 
-    /// Report UNKNOWN if the search has not finished after S seconds [default: 30, but none for a
-    /// stream]
-    #[arg(long, value_name = "S")]
-    pub(super) timeout: Option<u64>,
+    /// Report UNKNOWN if the search takes longer than this (bare number: s) [default: 30s, but none
+    /// for a stream]
+    #[arg(long, value_name = "DURATION", value_parser = Seconds::<Duration>::parse)]
+    pub(super) timeout: Option<Duration>,
 
     /// Memory limit for the search, in MiB.
     #[arg(long, alias = "memory-limit", value_name = "MIB")]
@@ -124,11 +126,11 @@ pub(super) enum Subject {
 
 impl CheckArgs {
     /// Returns the time limit. A stream has none by default, because it may be endless.
-    pub(super) fn timeout_s(&self) -> Option<u64> {
+    pub(super) fn timeout(&self) -> Option<Duration> {
         if self.stop_on_violation {
             self.timeout
         } else {
-            Some(self.timeout.unwrap_or(DEFAULT_TIMEOUT_S))
+            Some(self.timeout.unwrap_or(DEFAULT_TIMEOUT))
         }
     }
 

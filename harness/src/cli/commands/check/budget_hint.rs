@@ -16,7 +16,7 @@ const MAX_SUGGESTED_LIMIT: u64 = 1_000_000;
 pub(super) fn suggest_limit(args: &CheckArgs, undecided: &UndecidedObject) -> String {
     let (flag, limit, next_try) = match undecided.exhausted {
         Exhausted::Time | Exhausted::Steps => {
-            let limit = args.timeout_s().unwrap_or_default().max(1);
+            let limit = args.timeout().unwrap_or_default().as_secs().max(1);
             ("--timeout", limit, limit.saturating_mul(10).max(60))
         }
         Exhausted::Memory => {

@@ -25,7 +25,7 @@ pub(super) struct CheckLimits {
 impl CheckLimits {
     pub(super) fn new(args: &CheckArgs, output: Output) -> Self {
         Self {
-            timeout: args.timeout_s().map(Duration::from_secs),
+            timeout: args.timeout(),
             memory_bytes: args.search_memory.saturating_mul(1 << 20),
             spent: Cell::default(),
             output,
