@@ -1,4 +1,4 @@
-//! Stops the processes that have `sigterm_after_s`, so that the final tasks and the checks see the
+//! Stops the processes that have `sigterm_after`, so that the final tasks and the checks see the
 //! files that they write on exit.
 
 use libc::SIGTERM;

@@ -159,7 +159,7 @@ fn program_behind_a_wrapper_has_time_to_save_its_results() {
     env.assert_prints(
         "splitbrain test wrapper/scenario.toml --time real --seed 1",
         2,
-        "`sigterm_after_s` requires",
+        "`sigterm_after` requires",
     );
 }
 

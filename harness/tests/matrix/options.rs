@@ -27,7 +27,6 @@ const DELAY: &str = "nemesis=[\"delay\"]";
 const OPTIONS: [(&str, &str, &str); 39] = [
     ("availability", "0.5", ""),
     ("concurrency", "3", ""),
-    ("consistency_models", "\"linearizable\"", ""),
     ("date", "\"2030-06-01\"", ""),
     ("duplicate", "0.5", ""),
     ("explore", "1", ""),
@@ -37,6 +36,7 @@ const OPTIONS: [(&str, &str, &str); 39] = [
     ("latency", "30", ""),
     ("latency_dist", "\"uniform\"", "latency=30"),
     ("lenient", "true", ""),
+    ("level", "\"linearizable\"", ""),
     ("liveness", "\"all\"", ""),
     ("loss", "0.5", ""),
     ("max_latency_max", "0.001", ""),

@@ -246,7 +246,7 @@ fn reference_nodes_pass_despite_stalls() {
     for workload in sample::select(workloads::workload_names(), 13) {
         let flags = match workload {
             // Its node is totally available, and therefore not serializable.
-            "txn-rw-register" => "--time-limit 6 --consistency-models read-committed",
+            "txn-rw-register" => "--time-limit 6 --level read-committed",
             // A short run does not exercise all of their checks.
             "leader-election" | "vector-kv" => "",
             _ => "--time-limit 6",

@@ -79,7 +79,7 @@ fn store_is_linearizable_under_random_faults() {
 
     for nodes in [2, 3, 5] {
         let output = env.run_shell(&format!(
-            "splitbrain test -w quorum-kv --node-count {nodes} --consistency-models linearizable \
+            "splitbrain test -w quorum-kv --node-count {nodes} --level linearizable \
              --rate 30 {faults} --seed 1 --seeds {count} {REFERENCE}"
         ));
 

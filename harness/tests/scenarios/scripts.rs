@@ -122,7 +122,7 @@ fn script_that_cannot_be_followed_is_refused() {
         (
             "g-set",
             "body = { type = 'read' }, count = 3",
-            "without `every_s`",
+            "without `every`",
         ),
         ("kafka", "body = { type = 'poll' }", "does not support"),
         ("vector-kv", put, "must be different"),

@@ -17,7 +17,7 @@ pub(crate) fn workload_bugs(node: &str) -> Vec<&'static Bug> {
 /// Returns the options for a ten-second run with two clients per node and 5 ms of mean network
 /// latency.
 pub(crate) fn trial_options(workload: &str, node_count: usize, nemesis: &[Fault]) -> RunOptions {
-    let consistency_models = match workload {
+    let level = match workload {
         "txn-rw-register" => Some(Level::ReadCommitted.into()),
         _ => None,
     };
@@ -34,7 +34,7 @@ pub(crate) fn trial_options(workload: &str, node_count: usize, nemesis: &[Fault]
         nemesis_interval: 3.0,
         timeout: 1000,
         services: workload_by_name(workload).is_ok_and(|definition| definition.options.services),
-        consistency_models,
+        level,
         ..RunOptions::default()
     }
 }

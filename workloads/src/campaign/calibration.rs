@@ -111,7 +111,7 @@ fn stretch_schedule(options: &RunOptions, scale: f64) -> Option<String> {
             continue;
         };
         for table in tables {
-            for key in ["at_s", "for_s", "every_s"] {
+            for key in ["at", "for", "every", "at_s", "for_s", "every_s"] {
                 if let Some(time) = table.get_mut(key) {
                     let seconds = Seconds::<f64>::deserialize(time.clone()).ok()?;
                     *time = (seconds * scale).into();

@@ -43,8 +43,9 @@ fn with_long_tests(text: &str) -> Option<String> {
     for process in file.get_mut("process")?.as_array_mut()? {
         let process = process.as_table_mut()?;
         let is_test = process.get("phase").and_then(Value::as_str) == Some("test");
-        if is_test && !process.contains_key("timeout_s") && !process.contains_key("may_time_out") {
-            process.insert("timeout_s".to_owned(), LONG_DEADLINE_S.into());
+        let has_timeout = process.contains_key("timeout") || process.contains_key("timeout_s");
+        if is_test && !has_timeout && !process.contains_key("may_time_out") {
+            process.insert("timeout".to_owned(), LONG_DEADLINE_S.into());
             has_changed = true;
         }
     }

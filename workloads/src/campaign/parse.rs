@@ -46,8 +46,9 @@ struct CampaignSection {
     #[schemars(range(min = 1, max = MAX_RUNS))]
     seeds: Option<u32>,
     /// Time budget in minutes. No new run starts after it expires.
-    #[serde(default, with = "Minutes::<Option<f64>>")]
+    #[serde(default, rename = "time_budget", with = "Minutes::<Option<f64>>")]
     #[schemars(range(min = MIN_POSITIVE, max = 1_000_000))]
+    #[schemars(extend("x-alias" = "minutes"))]
     minutes: Option<f64>,
     /// Fraction of runs that may fail for each combination of program and options.
     #[schemars(range(min = 0, max = 1))]
@@ -59,7 +60,7 @@ struct CampaignSection {
     /// Defaults to true. If false, every run uses all of them.
     swarm: Option<bool>,
     /// Whether each run also draws the options that its `[[run]]` omits, including the faults, on
-    /// the time scale of the program. Defaults to true if `minutes` is set.
+    /// the time scale of the program. Defaults to true if `time_budget` is set.
     vary: Option<bool>,
     /// Whether to also test every buggy node from the zoo.
     #[serde(default)]

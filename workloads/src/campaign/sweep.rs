@@ -232,8 +232,8 @@ impl Search<'_> {
     fn fault_table(&self, fault: Fault, target: &Target, at_s: f64, for_s: f64) -> Table {
         let mut table = toml! {
             kind = (fault.as_str())
-            at_s = at_s
-            for_s = for_s
+            at = at_s
+            for = for_s
         };
         // Every disk can fill up, but a program need not survive a broken one.
         let is_full_disk = fault.causes_disk_errors() && !self.cell.has_own_faults();

@@ -72,7 +72,7 @@ impl<'a> GuaranteeMonitor<'a> {
         is_maelstrom_workload: bool,
     ) -> Self {
         let model = spec.guarantee.model;
-        let requested_levels = match &options.consistency_models {
+        let requested_levels = match &options.level {
             Some(models) => models.levels(),
             None => &[],
         };

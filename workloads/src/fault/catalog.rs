@@ -357,7 +357,7 @@ const SLOW_DISK: FaultDefinition = FaultDefinition {
         This fault requires virtual time.",
     by_hand: "keep the data on a `dm-delay` device",
     scope: FaultScope::Nodes,
-    parameter_keys: &["latency_ms", "file"],
+    parameter_keys: &["latency", "file"],
     virtual_time: Some(DISK_NEEDS_VIRTUAL_TIME),
     recurrence: Recurrence::Repeated,
     is_campaign_default: false,

@@ -219,7 +219,7 @@ fn rejects_files_that_would_fail_silently() {
     );
     assert_error(
         &format!("{rule}one = '{{x}}'\nwithin_s = 1"),
-        "`within_s` has no effect with `one`",
+        "`within` has no effect with `one`",
     );
     assert_error(
         &format!("{rule}at_most = 1\nper = '{{x}}'\nminus = {{ type = 'b' }}"),

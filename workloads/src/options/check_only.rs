@@ -7,7 +7,7 @@ use super::RunOptions;
 impl RunOptions {
     /// The keys of the options that [`Self::has_same_events`] disregards.
     pub(crate) const CHECK_ONLY_KEYS: [&str; 4] = [
-        "consistency_models",
+        "level",
         "max_latency_max",
         "max_latency_median",
         "max_msgs_per_op",
@@ -23,16 +23,14 @@ impl RunOptions {
             ..self.clone()
         };
         if !self.may_wait_for_convergence() && !other.may_wait_for_convergence() {
-            aligned
-                .consistency_models
-                .clone_from(&other.consistency_models);
+            aligned.level.clone_from(&other.level);
         }
         aligned == *other
     }
 
     /// Returns whether the consistency level may make the run repeat its final reads.
     fn may_wait_for_convergence(&self) -> bool {
-        self.consistency_models
+        self.level
             .as_ref()
             .is_none_or(|models| models.levels().contains(&Level::Eventual))
     }

@@ -1,4 +1,4 @@
-//! The `consistency_models` option: the levels that a history is checked against.
+//! The `level` option: the levels that a history is checked against.
 
 use std::borrow::Cow;
 use std::str::FromStr;

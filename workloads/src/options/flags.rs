@@ -10,10 +10,19 @@ use serde_json::{Map, Value};
 use super::{AssignError, RunOptions, UnknownNameError};
 
 /// The keys of the options that have a flag of the same name, separated by spaces.
-const KEYS_WITH_FLAGS: &str = "availability concurrency consistency_models duplicate explore \
-    init_timeout key_count latency latency_dist lenient liveness loss max_txn_length \
+const KEYS_WITH_FLAGS: &str = "availability concurrency duplicate explore \
+    init_timeout key_count latency latency_dist lenient level liveness loss max_txn_length \
     max_writes_per_key nemesis nemesis_interval nemesis_target node_count rate recovery \
     stop_on_violation time_limit timeout topology without";
+
+/// Resolves the alias of an option. Returns any other key unchanged.
+#[must_use]
+pub fn canonical_key(key: &str) -> &str {
+    match key {
+        "consistency_models" => "level",
+        _ => key,
+    }
+}
 
 /// Returns the flag of the option `key`, such as `--node-count`, if it has one.
 fn flag_name(key: &str) -> Option<String> {
@@ -48,6 +57,7 @@ impl RunOptions {
         let (key, text) = assignment
             .split_once('=')
             .ok_or(AssignError::MissingValue)?;
+        let key = canonical_key(key);
         let schemas = option_schemas();
         let Some(schema) = schemas.get(key) else {
             let known = schemas.keys().map(String::as_str);

@@ -29,7 +29,7 @@ pub use date::StartDate;
 pub use error::{
     AssignError, ParseOptionError, UnknownNameError, similar_names, unknown_name_message,
 };
-pub use flags::argument_name;
+pub use flags::{argument_name, canonical_key};
 pub use keywords::{LatencyDist, Liveness, NemesisTarget, Topology};
 pub use range::{
     MAX_DURATION_MS, MAX_DURATION_S, MAX_NODES, MAX_POINTS, MAX_RATE, MAX_SEEDS, MIN_POSITIVE,
@@ -120,7 +120,9 @@ pub struct RunOptions {
     pub max_txn_length: u32,
     /// The consistency or isolation levels that the history must satisfy. Defaults to the
     /// workload's level.
-    pub consistency_models: Option<ConsistencyModels>,
+    #[serde(alias = "consistency_models")]
+    #[schemars(extend("x-alias" = "consistency_models"))]
+    pub level: Option<ConsistencyModels>,
     /// Probability that a message between nodes is dropped.
     pub loss: f64,
     /// Probability that a message between nodes is delivered twice.
@@ -193,7 +195,7 @@ impl Default for RunOptions {
             key_count: None,
             max_writes_per_key: 16,
             max_txn_length: 4,
-            consistency_models: None,
+            level: None,
             loss: 0.0,
             duplicate: 0.0,
             services: true,

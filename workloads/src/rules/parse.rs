@@ -50,8 +50,9 @@ pub(crate) struct RawRule {
     #[schemars(range(min = 1, max = 1_000_000))]
     at_least: Option<usize>,
     /// The rule's time window, in seconds.
-    #[serde(default, with = "Seconds::<Option<f64>>")]
+    #[serde(default, rename = "within", with = "Seconds::<Option<f64>>")]
     #[schemars(range(min = MIN_POSITIVE, max = MAX_DURATION_S))]
+    #[schemars(extend("x-alias" = "within_s"))]
     within_s: Option<f64>,
     /// Whether the rule applies only to the final operations, which are repeated until it holds or
     /// `recovery` is over.
@@ -62,22 +63,19 @@ pub(crate) struct RawRule {
 /// The key of each condition, and the other keys that it can be combined with.
 const CONDITIONS: [(&str, &[&str]); 8] = [
     ("one", &["per", "eventually"]),
-    (
-        "at_most",
-        &["per", "within_s", "sum", "minus", "eventually"],
-    ),
+    ("at_most", &["per", "within", "sum", "minus", "eventually"]),
     ("rises", &["per"]),
     ("never_falls", &["per"]),
     ("lamport", &[]),
-    ("needs", &["by", "at_least", "within_s"]),
-    ("never_after", &["within_s"]),
-    ("leads_to", &["within_s"]),
+    ("needs", &["by", "at_least", "within"]),
+    ("never_after", &["within"]),
+    ("leads_to", &["within"]),
 ];
 
 /// Optional keys, each with another optional key that makes it ineffective.
 const INEFFECTIVE_KEYS: [(&str, &str); 3] = [
     ("at_least", "by"),
-    ("within_s", "minus"),
+    ("within", "minus"),
     ("eventually", "minus"),
 ];
 

@@ -1,6 +1,6 @@
 //! Precedence (`needs`) and absence (`never_after`): conditions on the causal past of a message.
 //!
-//! Each group keeps the first messages on each link or, with `within_s`, all messages in the time
+//! Each group keeps the first messages on each link or, with `within`, all messages in the time
 //! window.
 
 use std::collections::VecDeque;

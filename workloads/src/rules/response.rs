@@ -160,7 +160,7 @@ impl Property for LeadsTo {
                 status.unknown_reason.get_or_insert_with(|| {
                     format!(
                         "The run ended while message {} was still waiting for {}. Raise \
-                         `recovery` above `within_s`.",
+                         `recovery` above `within`.",
                         sent.id,
                         status.rule.format_related(bindings)
                     )

@@ -12,7 +12,7 @@ pub(super) const TITLE: &str = "The nodes converge after a long partition";
 /// The recovery time lets a node with exponential backoff retry once more.
 const TABLES: &str = r#"
 options = { time_limit = 70, recovery = 150, rate = 2, nemesis = [] }
-fault = [{ kind = "isolate", node = "n0", at_s = 1 }]
+fault = [{ kind = "isolate", node = "n0", at = "1s" }]
 "#;
 
 /// Returns the options of the item, if the nodes must accept updates during a partition and

@@ -184,11 +184,11 @@ fn reports_out_of_range_numbers_with_line() {
     let found = errors(
         "[[item]]\nid = 'a'\nkind = 'run'\nworkload = 'echo'\nnode_count = 1000000000\n\
          \n[[item]]\nid = 'b'\nkind = 'transcript'\ninput = ''\noutput = ''\n\
-         timeout_ms = 90000000000\npoints = 4000000000\n",
+         timeout = 90000000000\npoints = 4000000000\n",
     );
     let expected = [
         "line 9, column 14: `node_count`: must be from 1 to 2000, not 1000000000",
-        "`timeout_ms`: duration out of range: expected at most 10000000000ms, not `90000000000`",
+        "`timeout`: duration out of range: expected at most 10000000000ms, not `90000000000`",
         "`points`: expected an integer from 0 to 1000000",
     ];
     assert_eq!(found.len(), expected.len(), "{found:#?}");

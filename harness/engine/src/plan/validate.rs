@@ -76,7 +76,7 @@ impl Plan {
         }
         if self.layout.has_shutdown() {
             return Some(VirtualTimeNeed {
-                feature: "`sigterm_after_s`",
+                feature: "`sigterm_after`",
                 remedy: "Remove it",
             });
         }

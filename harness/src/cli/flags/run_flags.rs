@@ -7,7 +7,7 @@ use workloads::fault::Fault;
 use workloads::options::duration::{Millis, Seconds};
 use workloads::options::{
     Concurrency, ConsistencyModels, LatencyDist, Liveness, NemesisTarget, Topology,
-    UnknownNameError,
+    UnknownNameError, canonical_key,
 };
 use workloads::{RunOptions, Scenario};
 
@@ -92,10 +92,10 @@ pub(crate) struct RunFlags {
     #[arg(long, value_name = "N")]
     max_txn_length: Option<u32>,
 
-    /// Comma-separated isolation levels that transactions must satisfy, such as read-committed or
-    /// serializable (see `splitbrain list models`) [default: strict-serializable]
-    #[arg(long, value_name = "MODELS")]
-    consistency_models: Vec<ConsistencyModels>,
+    /// Comma-separated consistency or isolation levels that must hold, such as causal or
+    /// serializable (see `splitbrain list models`) [default: the workload's level]
+    #[arg(long, alias = "consistency-models", value_name = "LEVELS")]
+    level: Vec<ConsistencyModels>,
 
     /// Probability that a message between nodes is lost [default: 0]
     #[arg(long, value_name = "P", allow_negative_numbers = true)]
@@ -190,7 +190,7 @@ impl RunFlags {
             .assignments
             .iter()
             .filter_map(|assignment| assignment.split_once('='))
-            .map(|(key, _)| key)
+            .map(|(key, _)| canonical_key(key))
             .collect();
         // Repeating a flag adds to its list, so replacing the list would come as a surprise.
         let sets_list = |key: &str| sets_field(self, key) && json!(self)[key].is_array();
@@ -241,8 +241,7 @@ impl RunFlags {
                 .max_writes_per_key
                 .unwrap_or(default.max_writes_per_key),
             max_txn_length: self.max_txn_length.unwrap_or(default.max_txn_length),
-            consistency_models: ConsistencyModels::union(&self.consistency_models)
-                .or(default.consistency_models),
+            level: ConsistencyModels::union(&self.level).or(default.level),
             loss: self.loss.unwrap_or(default.loss),
             duplicate: self.duplicate.unwrap_or(default.duplicate),
             timeout: self.timeout.unwrap_or(default.timeout),
@@ -279,7 +278,6 @@ mod tests {
     const VALUES: [(&str, &str, &str); 39] = [
         ("availability", "0.5", "'total'"),
         ("concurrency", "7", "'2n'"),
-        ("consistency_models", "'read-committed'", "['serializable']"),
         ("date", "'today'", "'2030-06-01'"),
         ("duplicate", "0.25", "0"),
         ("explore", "3", "8"),
@@ -289,6 +287,7 @@ mod tests {
         ("latency", "0", "1e-6"),
         ("latency_dist", "'uniform'", "'constant'"),
         ("lenient", "true", "false"),
+        ("level", "'read-committed'", "['serializable']"),
         ("liveness", "'majority'", "'all'"),
         ("loss", "0.1", "0"),
         ("max_latency_max", "600", "0.5"),

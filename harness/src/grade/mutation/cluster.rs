@@ -60,7 +60,7 @@ fn fault_table(variant: Variant, from: &str, to: &str, delay_ms: u64) -> Table {
         fault.insert("kind".to_owned(), "cut".into());
     } else {
         fault.insert("kind".to_owned(), "delay".into());
-        fault.insert("latency_ms".to_owned(), Value::Float(delay_ms as f64));
+        fault.insert("latency".to_owned(), Value::Float(delay_ms as f64));
     }
     fault.insert("from".to_owned(), from.into());
     fault.insert("to".to_owned(), to.into());

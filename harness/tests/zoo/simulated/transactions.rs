@@ -34,7 +34,7 @@ fn parses_comma_separated_models_and_aliases() {
 fn anomaly_kinds(models: &str) -> BTreeSet<String> {
     let options = RunOptions {
         availability: Some(Availability(1.0)),
-        consistency_models: models.parse().ok(),
+        level: models.parse().ok(),
         ..trial_options("txn-rw-register", 2, &[Fault::Partition])
     };
 

@@ -85,7 +85,7 @@ pub(super) fn describe_obstacle(check: &Check, process: &str, obstacle: &Obstacl
             "a message that this check needs is compressed, too long or malformed.".to_owned()
         }
         Obstacle::Late { elapsed_ns } => format!(
-            "{process} responded after {}, but `within_s` is {}.",
+            "{process} responded after {}, but `within` is {} s.",
             format_seconds(*elapsed_ns),
             check.within_s
         ),

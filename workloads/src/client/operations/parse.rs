@@ -86,7 +86,7 @@ impl Operations {
             cursor.error("model", error);
         } else if count("release") != count("acquire") {
             let error = "each [op.acquire] needs exactly one [op.release] (for a lease, add \
-                         expires_ms = 100 to the release)";
+                         expires = '100ms' to the release)";
             cursor.error("model", error);
         }
 
@@ -329,8 +329,8 @@ impl RawOp {
 fn validate_keys(cursor: &mut TableCursor<'_, '_>, op: &OpDef) {
     let is_release = op.is_function("release");
     if op.expires_ns.is_some() && !is_release {
-        let error = "`expires_ms` applies only to the `release` of a lock";
-        cursor.error("expires_ms", error);
+        let error = "`expires` applies only to the `release` of a lock";
+        cursor.error("expires", error);
     }
     if is_release && op.share < 1.0 {
         let error = "clients release every lock that they acquire: remove `share`";

@@ -42,12 +42,14 @@ pub(crate) struct RawCase {
     peers: BTreeMap<String, PathBuf>,
     /// The pause after each input line and its response, in milliseconds. Defaults to 200 with
     /// multiple nodes.
-    #[serde(default, with = "Millis::<Option<u64>>")]
+    #[serde(default, rename = "pause", with = "Millis::<Option<u64>>")]
     #[schemars(range(min = 0, max = 10_000))]
+    #[schemars(extend("x-alias" = "pause_ms"))]
     pause_ms: Option<u64>,
     /// The timeout in milliseconds, excluding pauses.
-    #[serde(default, with = "Millis::<Option<u64>>")]
+    #[serde(default, rename = "timeout", with = "Millis::<Option<u64>>")]
     #[schemars(range(min = 1, max = MAX_DURATION_MS), extend("default" = DEFAULT_TIMEOUT_MS))]
+    #[schemars(extend("x-alias" = "timeout_ms"))]
     timeout_ms: Option<u64>,
 }
 

@@ -7,7 +7,7 @@ use serde_json::Value;
 use toml::Spanned;
 use toml::de::{DeArray, DeInteger, DeTable, DeValue};
 
-use super::validate::{describe_mismatch, list_of, matches_schema, table_variants};
+use super::validate::{alias_of, describe_mismatch, list_of, matches_schema, table_variants};
 use super::{SpannedValue, TomlFile};
 use crate::options::{similar_names, unknown_name_message};
 
@@ -66,12 +66,13 @@ impl<'a> TomlFile<'a> {
         &mut self,
         path: &str,
         variants: &[&Value],
-        table: DeTable<'a>,
+        mut table: DeTable<'a>,
         span: Range<usize>,
     ) -> Option<SpannedValue<'a>> {
         let errors_before = self.errors.len();
         let schema = self.select_variant(path, variants, &table, &span)?;
         let known = &schema["properties"];
+        self.resolve_aliases(known, &mut table);
 
         let mut valid = placeholder_table(schema);
         for key in valid.keys().map(Spanned::get_ref) {
@@ -101,6 +102,25 @@ impl<'a> TomlFile<'a> {
             span
         };
         Some(Spanned::new(span, DeValue::Table(valid)))
+    }
+
+    /// Gives each key that is an alias its documented name, which is all that later steps see.
+    fn resolve_aliases(&mut self, properties: &Value, table: &mut DeTable<'a>) {
+        for (name, schema) in properties.as_object().into_iter().flatten() {
+            let Some(alias) = alias_of(schema) else {
+                continue;
+            };
+            let Some((key, value)) = table.remove_entry(alias) else {
+                continue;
+            };
+
+            if table.contains_key(name.as_str()) {
+                let message = format!("`{alias}` is another name for `{name}`: remove one of them");
+                self.error(key.span(), message);
+            } else {
+                table.insert(Spanned::new(key.span(), name.clone().into()), value);
+            }
+        }
     }
 
     /// Returns the variant that the table's `kind` key selects. Reports an error if the key is

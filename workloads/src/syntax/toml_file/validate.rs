@@ -72,6 +72,19 @@ fn allows_string(schema: &Value, text: &str) -> bool {
     matches_pattern && (allowed.is_empty() || allowed.contains(&text))
 }
 
+/// Returns the undocumented second name of the key that has this `schema`.
+pub(super) fn alias_of(schema: &Value) -> Option<&str> {
+    single_value(schema)["x-alias"].as_str()
+}
+
+/// Returns the schema of one value, for a key that takes a list too, as in a campaign's run.
+fn single_value(schema: &Value) -> &Value {
+    match list_of(schema, "anyOf").first() {
+        Some(single) if *single == schema["items"] => single,
+        _ => schema,
+    }
+}
+
 /// Returns the list under a `keyword` of `schema`. It is empty if the keyword is absent.
 pub(super) fn list_of<'a>(schema: &'a Value, keyword: &str) -> &'a [Value] {
     match &schema[keyword] {
@@ -97,8 +110,7 @@ fn enum_values(schema: &Value) -> Vec<&str> {
 
 /// Returns the error message for a value that does not satisfy `schema`.
 pub(super) fn describe_mismatch(schema: &Value, value: &DeValue<'_>) -> String {
-    // A key of a campaign's run takes either one value or a list.
-    let single = list_of(schema, "anyOf").first().unwrap_or(schema);
+    let single = single_value(schema);
     if single.get(UNIT_KEYWORD).is_some()
         && let Err(error) = validate_duration(single, value)
     {

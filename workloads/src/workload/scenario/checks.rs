@@ -147,8 +147,13 @@ pub(crate) struct RawCheck {
     points: u32,
     /// The time for which the condition is watched after the last foreground process exits, in
     /// seconds.
-    #[serde(default = "number::<5, f64>", with = "Seconds::<f64>")]
+    #[serde(
+        default = "number::<5, f64>",
+        rename = "within",
+        with = "Seconds::<f64>"
+    )]
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
+    #[schemars(extend("x-alias" = "within_s"))]
     within_s: f64,
     /// The file to check, relative to the node's directory, or to the copy of the project if the
     /// node's processes have a `dir`.
@@ -181,7 +186,7 @@ pub(crate) struct RawCheck {
     /// Traffic conditions without which the check passes anyway, such as an acknowledged write.
     #[serde(default)]
     only_if: Vec<RawTraffic>,
-    /// Inverts the check: it fails if the condition holds at any time in `within_s`.
+    /// Inverts the check: it fails if the condition holds at any time in `within`.
     #[serde(default)]
     not: bool,
     /// With `not`: whether the check passes if the file does not exist, or if `get` has no usable

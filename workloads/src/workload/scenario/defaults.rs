@@ -7,7 +7,7 @@ use super::transport::Transport;
 use crate::options::{Concurrency, RunOptions};
 use crate::syntax::toml_file::TomlFile;
 
-/// The time limit of a scenario without a workload, for `nemesis` and `every_s`, in seconds.
+/// The time limit of a scenario without a workload, for `nemesis` and `every`, in seconds.
 const DEFAULT_TIME_LIMIT_S: f64 = 10.0;
 /// The time limits of a project's test command, and of a single one of its tests.
 const COMMAND_TIME_LIMIT_S: f64 = 3600.0;

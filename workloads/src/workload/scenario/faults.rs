@@ -21,14 +21,14 @@ const OPTIONAL_KEYS: [&str; 10] = [
     "node",
     "process",
     "how",
-    "latency_ms",
+    "latency",
     "probability",
     "after_bytes",
     "count",
     "bytes_per_s",
 ];
 
-/// The time for which a restart, an upgrade or a wipe without `for_s` keeps a node down.
+/// The time for which a restart, an upgrade or a wipe without `for` keeps a node down.
 const DEFAULT_DOWNTIME_S: f64 = 0.1;
 
 /// A fault with its target, its start and its end.
@@ -56,8 +56,9 @@ pub(crate) struct RawFault {
     #[serde(default)]
     file: String,
     /// The latency that a `delay` or a `slow-disk` adds, in milliseconds.
-    #[serde(default, with = "Millis::<Option<f64>>")]
+    #[serde(default, rename = "latency", with = "Millis::<Option<f64>>")]
     #[schemars(range(min = MIN_POSITIVE, max = MAX_RATE))]
+    #[schemars(extend("x-alias" = "latency_ms"))]
     latency_ms: Option<f64>,
     /// The probability that a `loss` drops a connection or a message.
     #[schemars(range(min = MIN_POSITIVE, max = 1))]
@@ -72,20 +73,23 @@ pub(crate) struct RawFault {
     bytes_per_s: Option<f64>,
     /// The start, in seconds after all background processes are ready. By default, the fault is
     /// active from the beginning.
-    #[serde(default, with = "Seconds::<Option<f64>>")]
+    #[serde(default, rename = "at", with = "Seconds::<Option<f64>>")]
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
+    #[schemars(extend("x-alias" = "at_s"))]
     at_s: Option<f64>,
     /// Starts the fault after a number of HTTP responses on a link.
     after_responses: Option<ResponseCount>,
     /// The duration in seconds.
-    #[serde(default, with = "Seconds::<Option<f64>>")]
+    #[serde(default, rename = "for", with = "Seconds::<Option<f64>>")]
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
+    #[schemars(extend("x-alias" = "for_s"))]
     for_s: Option<f64>,
     /// Heals the fault after a number of further HTTP responses on a link.
     until_responses: Option<ResponseCount>,
     /// The period in seconds with which the fault repeats until `time_limit`.
-    #[serde(default, with = "Seconds::<Option<f64>>")]
+    #[serde(default, rename = "every", with = "Seconds::<Option<f64>>")]
     #[schemars(range(min = 0.1, max = MAX_DURATION_S))]
+    #[schemars(extend("x-alias" = "every_s"))]
     every_s: Option<f64>,
     /// A foreground process. The fault is active while that process runs.
     during: Option<String>,
@@ -119,7 +123,7 @@ fn allowed_keys(request: &FaultRequest) -> Vec<&'static str> {
     match request {
         FaultRequest::Links { fault, .. } => match fault {
             LinkFault::Cut { .. } => vec!["how"],
-            LinkFault::Delay { .. } => vec!["latency_ms"],
+            LinkFault::Delay { .. } => vec!["latency"],
             LinkFault::Slow { .. } => vec!["bytes_per_s"],
             LinkFault::Loss { .. } => vec!["probability", "how", "after_bytes", "count"],
         },
@@ -185,7 +189,7 @@ impl RawFault {
 
         if !is_on_links && self.latency_ms.is_some_and(|ms| ms.fract() > 0.0) {
             cursor.error(
-                "latency_ms",
+                "latency",
                 "the latency of a disk must be a whole number of milliseconds",
             );
         }
@@ -205,9 +209,9 @@ impl RawFault {
     /// Reports the mistakes in the keys that start, end and repeat the fault.
     fn validate_timing(&self, cursor: &mut TableCursor<'_, '_>) {
         for (first, second) in [
-            ("at_s", "after_responses"),
-            ("for_s", "until_responses"),
-            ("every_s", "after_responses"),
+            ("at", "after_responses"),
+            ("for", "until_responses"),
+            ("every", "after_responses"),
         ] {
             if cursor.contains_key(first) && cursor.contains_key(second) {
                 let message = format!("`{first}` and `{second}` cannot be used together");
@@ -216,19 +220,13 @@ impl RawFault {
         }
 
         if self.during.is_some() {
-            let times = [
-                "at_s",
-                "for_s",
-                "every_s",
-                "after_responses",
-                "until_responses",
-            ];
+            let times = ["at", "for", "every", "after_responses", "until_responses"];
             cursor.reject_keys(&times, "a fault with `during`");
         }
         if let Some(every_s) = self.every_s
             && self.for_s.is_none_or(|for_s| for_s >= every_s)
         {
-            cursor.error("every_s", "`every_s` needs a shorter `for_s`");
+            cursor.error("every", "`every` needs a shorter `for`");
         }
 
         if let Some(responses) = &self.after_responses {
@@ -288,7 +286,7 @@ impl RawFault {
         match self.kind.as_str() {
             "cut" => Some(LinkFault::Cut { how: self.how }),
             "delay" => {
-                let latency_ms = require(cursor, "latency_ms", self.latency_ms, 100.0)?;
+                let latency_ms = require(cursor, "latency", self.latency_ms, 100.0)?;
                 Some(LinkFault::Delay { latency_ms })
             }
             "slow" => {

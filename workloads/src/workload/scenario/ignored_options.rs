@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::fault_kinds::FaultRequest;
 use super::transport::Transport;
 use super::{Scenario, TaskPhase};
-use crate::options::{NemesisTarget, RunOptions};
+use crate::options::{NemesisTarget, RunOptions, canonical_key};
 use crate::syntax::toml_file::TableCursor;
 use crate::workload::Workload;
 
@@ -124,7 +124,7 @@ impl Scenario {
                 Some("the [[request]] tables decide what is sent")
             }
             "recovery" if !awaits_recovery => {
-                Some("the scenario has no workload (a [[check]] waits for `within_s`)")
+                Some("the scenario has no workload (a [[check]] waits for `within`)")
             }
             "lenient" if matches!(self.transport, None | Some(Transport::Http)) => {
                 Some("no program uses Maelstrom's protocol")
@@ -246,8 +246,8 @@ impl Workload {
 
     fn reason_to_ignore(&self, key: &str, options: &RunOptions) -> Option<String> {
         let lack = match key {
-            "consistency_models" => {
-                let levels = options.consistency_models.as_ref()?.levels();
+            "level" => {
+                let levels = options.level.as_ref()?.levels();
                 let level = levels.iter().find(|&&level| !self.supports_level(level))?;
                 &format!("cannot be checked against the level {}", level.as_str())
             }
@@ -275,7 +275,10 @@ fn requested_keys(options: &RunOptions, is_given: &dyn Fn(&str) -> bool) -> Vec<
 pub(super) fn option_keys(text: &str) -> Vec<String> {
     let file: toml::Table = text.parse().expect("the file has been loaded");
     match file.get("options") {
-        Some(toml::Value::Table(options)) => options.keys().cloned().collect(),
+        Some(toml::Value::Table(options)) => options
+            .keys()
+            .map(|key| canonical_key(key).to_owned())
+            .collect(),
         _ => Vec::new(),
     }
 }

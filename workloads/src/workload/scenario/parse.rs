@@ -396,11 +396,11 @@ fn validate_process(cursor: &mut TableCursor<'_, '_>, process: &Process) {
     }
 
     if process.is_background {
-        let task_keys = ["timeout_s", "may_time_out", "randomize", "phase"];
+        let task_keys = ["timeout", "may_time_out", "randomize", "phase"];
         cursor.reject_keys(&task_keys, "a background process");
     } else {
         cursor.reject_keys(
-            &["on_exit", "after", "sigterm_after_s", "upgrade"],
+            &["on_exit", "after", "sigterm_after", "upgrade"],
             "a foreground process",
         );
     }

@@ -34,12 +34,14 @@ pub(crate) struct RawRequest {
     /// a new value that is drawn from the seed.
     body: Value,
     /// The time, in seconds after the nodes are ready.
-    #[serde(default, with = "Seconds::<f64>")]
+    #[serde(default, rename = "at", with = "Seconds::<f64>")]
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
+    #[schemars(extend("x-alias" = "at_s"))]
     at_s: f64,
     /// The period in seconds with which the request repeats until `time_limit`.
-    #[serde(default, with = "Seconds::<Option<f64>>")]
+    #[serde(default, rename = "every", with = "Seconds::<Option<f64>>")]
     #[schemars(range(min = 0.001, max = MAX_DURATION_S))]
+    #[schemars(extend("x-alias" = "every_s"))]
     every_s: Option<f64>,
     /// The maximum number of times that a repeated request is sent to each node.
     #[schemars(range(min = 1, max = MAX_REQUESTS))]
@@ -89,7 +91,7 @@ impl RawRequest {
         let count = if self.every_s.is_some() {
             self.count.unwrap_or(usize::MAX)
         } else {
-            cursor.reject_keys(&["count"], "a request without `every_s`");
+            cursor.reject_keys(&["count"], "a request without `every`");
             1
         };
         RequestTable {
@@ -171,7 +173,7 @@ impl Scenario {
                 for at_ns in scripted.times_ns(options.time_limit) {
                     if used_numbers.len() == MAX_REQUESTS {
                         let message = format!("the script has more than {MAX_REQUESTS} requests");
-                        return Err(error(table, "every_s", message));
+                        return Err(error(table, "every", message));
                     }
 
                     let request = scripted.fill(draw_unused(&mut random, &mut used_numbers));
@@ -207,7 +209,7 @@ impl Scenario {
                      {limit_s} s",
                     request.at_s
                 );
-                return Err(error(table, "at_s", message));
+                return Err(error(table, "at", message));
             }
         }
 

@@ -93,8 +93,9 @@ pub struct Process {
     pub(super) after: Vec<String>,
     /// Sends SIGTERM to this background process, this many seconds after the workload and the
     /// faults have ended. The final tasks and the checks then wait for its exit.
-    #[serde(default, with = "Seconds::<Option<f64>>")]
+    #[serde(default, rename = "sigterm_after", with = "Seconds::<Option<f64>>")]
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
+    #[schemars(extend("x-alias" = "sigterm_after_s"))]
     pub(super) sigterm_after_s: Option<f64>,
     /// Whether the process runs until the end of the run. Otherwise it runs once, after the
     /// background processes are ready and the previous foreground process has exited.
@@ -114,10 +115,11 @@ pub struct Process {
     pub(super) on_exit: ExitPolicy,
     /// The time in which a foreground process must exit, in seconds. Defaults to 30, or to
     /// `time_limit` for a test that has a `dir` and is the only process.
-    #[serde(default, with = "Seconds::<Option<f64>>")]
+    #[serde(default, rename = "timeout", with = "Seconds::<Option<f64>>")]
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
+    #[schemars(extend("x-alias" = "timeout_s"))]
     pub(super) timeout_s: Option<f64>,
-    /// Whether a foreground process may be stopped after `timeout_s` without failing the run.
+    /// Whether a foreground process may be stopped after `timeout` without failing the run.
     #[serde(default)]
     pub(super) may_time_out: bool,
     /// Words that a foreground process sends, and for which the servers get random words instead.

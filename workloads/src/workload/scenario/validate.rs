@@ -160,7 +160,7 @@ impl ScheduledFault {
                     && has_message_link
                 {
                     let message = "the delay of messages must be a whole number of milliseconds";
-                    return Err(("latency_ms", message.to_owned()));
+                    return Err(("latency", message.to_owned()));
                 }
             }
         }
@@ -179,9 +179,9 @@ impl ScheduledFault {
             .is_some_and(|every_s| options.time_limit / every_s > MAX_REPETITIONS)
         {
             let message = format!(
-                "the [[fault]] would repeat more than {MAX_REPETITIONS} times. Raise `every_s`"
+                "the [[fault]] would repeat more than {MAX_REPETITIONS} times. Raise `every`"
             );
-            return Err(("every_s", message));
+            return Err(("every", message));
         }
 
         if let FaultEnd::Responses(responses) = &self.end {
@@ -196,7 +196,7 @@ impl ScheduledFault {
                 .validate(layout)
                 .map_err(|error| ("after_responses", error.to_string())),
             FaultStart::Seconds(at_s) if is_bounded && *at_s >= options.time_limit => Err((
-                "at_s",
+                "at",
                 format!(
                     "the [[fault]] at {at_s} s would never start, because the time limit is {} s. \
                      Raise `time_limit` in [options], or start the fault earlier",
