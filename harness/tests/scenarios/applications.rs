@@ -155,7 +155,7 @@ fn campaigns_find_the_bugs_of_the_shop() {
     let env = require!(TestEnv::new());
     env.assert_succeeds("cp -r $ROOT/examples/shop/. .");
     // The time budget only guards against hangs.
-    env.assert_succeeds("sed -i 's/minutes = 2/minutes = 60/' campaign.toml");
+    env.assert_succeeds("sed -i 's/^time_budget.*/time_budget = 60/' campaign.toml");
     let bugs = [
         ("double-charge", "no_order_is_charged_twice"),
         ("oversell", "every_item_is_sold_once"),
@@ -171,7 +171,7 @@ fn campaigns_find_the_bugs_of_the_shop() {
         env.assert_succeeds(&format!("patch -R < bugs/{bug}.patch"));
     }
 
-    env.assert_succeeds("sed -i 's/minutes = 60/seeds = 10\\nvary = true/' campaign.toml");
+    env.assert_succeeds("sed -i 's/^time_budget.*/seeds = 10\\nvary = true/' campaign.toml");
     env.assert_prints(
         "splitbrain campaign campaign.toml",
         0,

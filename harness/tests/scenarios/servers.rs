@@ -241,7 +241,7 @@ fn campaign_finds_the_bug_in_the_etcd_raft_example() {
     let example = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/etcd-raft");
     env.assert_prints(
         &format!(
-            "cp '{example}'/* . && sed -i 's/minutes = 1/minutes = 60/' campaign.toml && \
+            "cp '{example}'/* . && sed -i 's/^time_budget.*/time_budget = 60/' campaign.toml && \
              GO111MODULE=off GOPATH=/usr/share/gocode GOCACHE=$PWD/cache go build -o node . && \
              splitbrain test -w ./etcd-raft.toml --bin ./node --nemesis partition,power --seed 1"
         ),
@@ -331,7 +331,7 @@ fn set_up_store_example(store: &str) -> Result<TestEnv, Skip> {
     env.assert_succeeds(&format!(
         "cp $ROOT/examples/stores/*.* . && python3 -m venv .venv && \
          .venv/bin/pip install -q $(grep -i {store} requirements.txt) && \
-         sed 's/^minutes.*/seeds = 60\\nvary = true/' {store}-campaign.toml > campaign.toml"
+         sed 's/^time_budget.*/seeds = 60\\nvary = true/' {store}-campaign.toml > campaign.toml"
     ));
     Ok(env)
 }
