@@ -121,3 +121,57 @@ pub(crate) enum Command {
     )]
     Generate(generate::GenerateKind),
 }
+
+#[cfg(test)]
+mod tests {
+    use clap::CommandFactory;
+    use regex::Regex;
+
+    use super::*;
+
+    fn parse(line: &str) -> Result<String, clap::Error> {
+        let words = std::iter::once("splitbrain").chain(line.split(' '));
+        Cli::try_parse_from(words).map(|cli| format!("{cli:?}"))
+    }
+
+    #[test]
+    fn aliases_and_bare_numbers_keep_their_meaning() {
+        for (old, new) in [
+            ("test --test-count 3", "test --seeds 3"),
+            ("test --consistency-models causal", "test --level causal"),
+            ("check h --without internal", "check h --allow internal"),
+            ("check h --memory-limit 9", "check h --search-memory 9"),
+            ("list runs --program a", "list runs --command a"),
+            ("test --timeout 200", "test --timeout 0.2s"),
+            ("check h --timeout 120", "check h --timeout 2m"),
+        ] {
+            assert_eq!(parse(old).unwrap(), parse(new).unwrap());
+        }
+    }
+
+    #[test]
+    fn every_duration_takes_a_unit_and_documents_its_bare_number() {
+        let bare_unit = Regex::new(r"\(bare number: (m?s)\)").unwrap();
+        let root = Cli::command();
+        for command in root.get_subcommands().filter(|sub| !sub.is_hide_set()) {
+            let start = match command.get_name() {
+                "list" => "list runs".to_owned(),
+                name => format!("{name} file"),
+            };
+            for flag in command.get_arguments() {
+                let help = flag.get_help().unwrap_or_default().to_string();
+                assert!(!help.contains("seconds"), "use a DURATION: {help}");
+                if flag.get_value_names() != Some(&["DURATION".into()]) {
+                    continue;
+                }
+
+                let line = format!("{start} --{} 7", flag.get_long().unwrap());
+                parse(&format!("{line}h")).unwrap();
+                let documented = bare_unit
+                    .captures(&help)
+                    .map(|unit| parse(&format!("{line}{}", &unit[1])).unwrap());
+                assert_eq!(parse(&line).ok(), documented, "{line}");
+            }
+        }
+    }
+}

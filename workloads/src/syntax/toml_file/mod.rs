@@ -8,6 +8,8 @@ mod deserialize;
 mod error;
 mod recover;
 mod schema;
+#[cfg(test)]
+mod tests;
 mod validate;
 
 use std::collections::BTreeMap;
