@@ -4,9 +4,10 @@ use clap::Args;
 use serde::Serialize;
 use serde_json::json;
 use workloads::fault::Fault;
+use workloads::options::duration::{Millis, Seconds};
 use workloads::options::{
     Concurrency, ConsistencyModels, LatencyDist, Liveness, NemesisTarget, Topology,
-    UnknownNameError,
+    UnknownNameError, canonical_key,
 };
 use workloads::{RunOptions, Scenario};
 
@@ -26,15 +27,8 @@ pub(crate) struct RunFlags {
     #[arg(long, value_name = "N")]
     node_count: Option<usize>,
 
-    /// Comma-separated node names, for compatibility with Jepsen. Only the number of names matters.
-    /// The nodes are always named n0, n1, and so on.
-    #[arg(
-        short,
-        long,
-        visible_alias = "node",
-        value_name = "NAMES",
-        value_delimiter = ','
-    )]
+    /// Jepsen's form of `--node-count`. Only the number of names matters.
+    #[arg(short, long, alias = "node", hide = true, value_delimiter = ',')]
     nodes: Vec<String>,
 
     /// Number of clients, such as 10, or 2n for two per node [default: 1n]
@@ -45,12 +39,14 @@ pub(crate) struct RunFlags {
     #[arg(long, value_name = "R", allow_negative_numbers = true)]
     rate: Option<f64>,
 
-    /// Test duration in seconds [default: 60]
-    #[arg(long, value_name = "S", allow_negative_numbers = true)]
+    /// Test duration (bare number: s) [default: 60s]
+    #[arg(long, value_name = "DURATION", value_parser = Seconds::<f64>::parse)]
+    #[arg(allow_negative_numbers = true)]
     time_limit: Option<f64>,
 
-    /// Mean latency between nodes, in milliseconds [default: a random delay of up to 10 ms]
-    #[arg(long, value_name = "MS", allow_negative_numbers = true)]
+    /// Mean latency between nodes (bare number: ms) [default: a random delay of up to 10ms]
+    #[arg(long, value_name = "DURATION", value_parser = Millis::<f64>::parse)]
+    #[arg(allow_negative_numbers = true)]
     latency: Option<f64>,
 
     /// Latency distribution: constant, uniform or exponential [default: constant]
@@ -63,8 +59,9 @@ pub(crate) struct RunFlags {
     #[arg(long, value_name = "FAULTS", value_parser = parse_faults)]
     nemesis: Option<Vec<FaultList>>,
 
-    /// Mean duration of each fault and each gap between faults, in seconds [default: 10]
-    #[arg(long, value_name = "S", allow_negative_numbers = true)]
+    /// Mean duration of each fault and each gap between faults (bare number: s) [default: 10s]
+    #[arg(long, value_name = "DURATION", value_parser = Seconds::<f64>::parse)]
+    #[arg(allow_negative_numbers = true)]
     nemesis_interval: Option<f64>,
 
     /// Require a successful write on every node at the end (all), or leave a minority broken and
@@ -95,10 +92,10 @@ pub(crate) struct RunFlags {
     #[arg(long, value_name = "N")]
     max_txn_length: Option<u32>,
 
-    /// Comma-separated isolation levels that transactions must satisfy, such as read-committed or
-    /// serializable (see `splitbrain list models`) [default: strict-serializable]
-    #[arg(long, value_name = "MODELS")]
-    consistency_models: Vec<ConsistencyModels>,
+    /// Comma-separated consistency or isolation levels that must hold, such as causal or
+    /// serializable (see `splitbrain list models`) [default: the workload's level]
+    #[arg(long, alias = "consistency-models", value_name = "LEVELS")]
+    level: Vec<ConsistencyModels>,
 
     /// Probability that a message between nodes is lost [default: 0]
     #[arg(long, value_name = "P", allow_negative_numbers = true)]
@@ -108,12 +105,12 @@ pub(crate) struct RunFlags {
     #[arg(long, value_name = "P", allow_negative_numbers = true)]
     duplicate: Option<f64>,
 
-    /// Client request timeout in milliseconds [default: 5000]
-    #[arg(long, value_name = "MS")]
+    /// Client request timeout (bare number: ms) [default: 5s]
+    #[arg(long, value_name = "DURATION", value_parser = Millis::<u64>::parse)]
     timeout: Option<u64>,
 
-    /// Timeout for a node's response to init, in milliseconds [default: 10000]
-    #[arg(long, value_name = "MS")]
+    /// Timeout for a node's response to init (bare number: ms) [default: 10s]
+    #[arg(long, value_name = "DURATION", value_parser = Millis::<u64>::parse)]
     init_timeout: Option<u64>,
 
     /// Randomize thread scheduling to expose races (virtual time only). A thread is suspended at
@@ -126,7 +123,7 @@ pub(crate) struct RunFlags {
     #[arg(long)]
     stop_on_violation: bool,
 
-    /// Set a run option by its key in suite files, such as nemesis_delay=200 or max_msgs_per_op=30
+    /// Set a run option by its key in suite files, such as nemesis_delay=2s or max_msgs_per_op=30
     /// (repeatable). Overrides flags that take one value. An empty VALUE unsets the option.
     #[arg(long = "option", value_name = "KEY=VALUE")]
     assignments: Vec<String>,
@@ -193,7 +190,7 @@ impl RunFlags {
             .assignments
             .iter()
             .filter_map(|assignment| assignment.split_once('='))
-            .map(|(key, _)| key)
+            .map(|(key, _)| canonical_key(key))
             .collect();
         // Repeating a flag adds to its list, so replacing the list would come as a surprise.
         let sets_list = |key: &str| sets_field(self, key) && json!(self)[key].is_array();
@@ -244,8 +241,7 @@ impl RunFlags {
                 .max_writes_per_key
                 .unwrap_or(default.max_writes_per_key),
             max_txn_length: self.max_txn_length.unwrap_or(default.max_txn_length),
-            consistency_models: ConsistencyModels::union(&self.consistency_models)
-                .or(default.consistency_models),
+            level: ConsistencyModels::union(&self.level).or(default.level),
             loss: self.loss.unwrap_or(default.loss),
             duplicate: self.duplicate.unwrap_or(default.duplicate),
             timeout: self.timeout.unwrap_or(default.timeout),
@@ -282,7 +278,6 @@ mod tests {
     const VALUES: [(&str, &str, &str); 39] = [
         ("availability", "0.5", "'total'"),
         ("concurrency", "7", "'2n'"),
-        ("consistency_models", "'read-committed'", "['serializable']"),
         ("date", "'today'", "'2030-06-01'"),
         ("duplicate", "0.25", "0"),
         ("explore", "3", "8"),
@@ -292,6 +287,7 @@ mod tests {
         ("latency", "0", "1e-6"),
         ("latency_dist", "'uniform'", "'constant'"),
         ("lenient", "true", "false"),
+        ("level", "'read-committed'", "['serializable']"),
         ("liveness", "'majority'", "'all'"),
         ("loss", "0.1", "0"),
         ("max_latency_max", "600", "0.5"),

@@ -70,7 +70,7 @@ pub(crate) fn shrink(
     runner.deadline = started_at.checked_add(limits.timeout.saturating_sub(started_at.elapsed()));
     if runner.is_out_of_time() {
         runner.executor.check_signal()?;
-        let timeout_s = limits.timeout.as_secs();
+        let timeout_s = limits.timeout.as_secs_f64();
         let text =
             format!("cannot shrink within {timeout_s} s: the runs are too slow. Raise --timeout.");
         return Err(FatalError::new(Exit::Unknown, text));
@@ -141,7 +141,7 @@ fn not_reproduced_error(
         format!(
             "cannot shrink {run}: it was recorded in real time, and a rerun did not reproduce the \
              failure ({target}). Find a seed that fails in virtual time with `splitbrain test \
-             --time virtual --test-count 100 ...`, then shrink that run."
+             --time virtual --seeds 100 ...`, then shrink that run."
         )
     } else {
         format!(
