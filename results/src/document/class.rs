@@ -59,13 +59,9 @@ pub struct FailureGroup<'a> {
 }
 
 impl FailureGroup<'_> {
-    /// Returns the title of the item, or else the reason why it never ran.
-    pub(crate) fn title(&self) -> &str {
-        if self.example.has_run() {
-            self.example.name()
-        } else {
-            self.example.failure_kind()
-        }
+    /// Returns the name of the mistake.
+    pub(crate) fn title(&self) -> String {
+        self.example.failure_title()
     }
 }
 
@@ -192,12 +188,7 @@ impl ClassDocument {
                 .map(|item| item.id.as_str())
                 .collect();
 
-            let mistake = (
-                failed.first().copied(),
-                &example.id,
-                example.failure_kind(),
-                example.uncaught.is_some(),
-            );
+            let mistake = (failed.first().copied(), example.failure_title());
             let group = by_mistake.entry(mistake).or_insert_with(|| FailureGroup {
                 example,
                 names: Vec::new(),
@@ -271,7 +262,7 @@ impl Submission {
         }
 
         match self.first_failed_item() {
-            Some(item) if item.has_run() => format!("{} ({})", item.name(), item.failure_kind()),
+            Some(item) if item.has_run() => item.failure_title(),
             Some(item) => item.note.clone(),
             None => String::new(),
         }

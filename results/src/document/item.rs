@@ -149,6 +149,20 @@ impl ItemResult {
         }
     }
 
+    /// Names a failure by the item and its kind. An item that never ran is not to blame.
+    pub(crate) fn failure_title(&self) -> String {
+        let kind = if self.uncaught.is_some() {
+            "uncaught error"
+        } else {
+            self.failure_kind()
+        };
+        if self.has_run() {
+            format!("{} ({kind})", self.name())
+        } else {
+            kind.to_owned()
+        }
+    }
+
     /// Returns whether a failed item got as far as running the program.
     pub(crate) fn has_run(&self) -> bool {
         !self.runs.is_empty() || !self.kind.is_empty()

@@ -4,7 +4,7 @@
 use checker::Verdict;
 use serde::Serialize;
 
-use super::grade::ItemResult;
+use super::ItemResult;
 
 /// The output of `check-suite --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize)]

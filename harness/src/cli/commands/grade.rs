@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::Args;
 use results::outcome::{CommandOutcome, ResultDocument, write_class_file};
 use results::run_dir::DirLock;
-use results::{Exit, GradeDocument, RunDir, render};
+use results::{Exit, RunDir, render};
 use serde_json::json;
 use workloads::random::Seed;
 use workloads::suite::Suite;

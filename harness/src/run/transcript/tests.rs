@@ -206,9 +206,9 @@ fn stops_at_output_limit() {
     assert_eq!(run.termination, Termination::OutputLimitExceeded);
     insta::assert_snapshot!(
         run.result.note,
-        @r#"
-    Wrong response to init: the line is y, expected {"body":{"in_reply_to":1,"type":"init_ok",...},"dest":"c0",...} (1 more wrong or missing); stopped because it wrote more than 10000 lines
-    "#
+        @"Wrong response to init: the line is y, expected \
+          {\"body\":{\"in_reply_to\":1,\"type\":\"init_ok\",...},\"dest\":\"c0\",...} \
+          (1 more wrong or missing); stopped because it wrote more than 10000 lines"
     );
 }
 

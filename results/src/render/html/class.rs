@@ -200,7 +200,7 @@ fn mistake_card(class: &ClassDocument, group: &FailureGroup<'_>, links: &LinkBas
 
     html! {
         section.card {
-            h3 { (count) ": " (render_code_spans(group.title())) }
+            h3 { (count) ": " (render_code_spans(&group.title())) }
             p { "Failed items: " (group.items.join(", ")) }
             p.soft {
                 "Example from " (group.names[0]) ": "

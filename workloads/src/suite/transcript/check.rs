@@ -326,9 +326,9 @@ mod tests {
         insta::assert_snapshot!(none.note, @"the program wrote nothing to stdout");
         assert_eq!(none.missing.len(), 3);
         let partial = case(OUTPUT).check(&correct_output()[..1]);
-        insta::assert_snapshot!(partial.note, @r#"
-        Missing output: expected {"body":{"in_reply_to":2,"type":"add_ok",...},"dest":"c1","src":"n1",...} (1 more wrong or missing)
-        "#);
+        insta::assert_snapshot!(partial.note, @"Missing output: expected \
+            {\"body\":{\"in_reply_to\":2,\"type\":\"add_ok\",...},\"dest\":\"c1\",\"src\":\"n1\",\
+            ...} (1 more wrong or missing)");
         assert_eq!(partial.missing[0].nearest, None);
     }
 
