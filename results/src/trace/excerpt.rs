@@ -14,7 +14,7 @@ const MAX_DIRECT: usize = 16;
 const AFTER_FIRST_OP: usize = 4;
 const BEFORE_LAST_OP: usize = 8;
 /// The same before an anomaly that names no operation.
-const WITHOUT_OPS: usize = 40;
+const WITHOUT_OPS: usize = 60;
 const MAX_FAULT_EVENTS: usize = 8;
 
 /// A row of a diagram.
@@ -79,8 +79,14 @@ impl Trace {
             .collect();
         let Some(&(last_op, last)) = requests.last() else {
             let end = anomaly.messages.iter().max().unwrap_or(&u64::MAX);
-            let ids = self.messages.iter().rev().map(|message| message.id);
-            return ids.filter(|id| id <= end).take(WITHOUT_OPS).collect();
+            // The start has the writes, and a client that retries can fill the end.
+            let ids = self
+                .messages
+                .iter()
+                .map(|message| message.id)
+                .filter(|id| id <= end);
+            let last_ids = ids.clone().rev().take(WITHOUT_OPS / 2);
+            return ids.take(WITHOUT_OPS / 2).chain(last_ids).collect();
         };
 
         let (_, first) = requests[0];

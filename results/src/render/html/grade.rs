@@ -111,11 +111,6 @@ impl GradePage<'_> {
         } else {
             " lost: "
         };
-        let title = if first.has_run() || cause.len() == 1 {
-            first.name()
-        } else {
-            first.failure_kind()
-        };
 
         let mut failures = Vec::new();
         for &item in cause {
@@ -128,8 +123,8 @@ impl GradePage<'_> {
 
         html! {
             section.card id={ "cause-" (number) } {
-                h2 { (pluralize(points, "point")) (outcome) (render_code_spans(title)) }
-                p.soft { "Items: " (ids.join(", ")) }
+                h2 { (pluralize(points, "point")) (outcome) (ids.join(", ")) }
+                @if first.has_run() { p.soft { "Test: " (render_code_spans(first.name())) } }
                 @if let Some((_, evidence)) = failures.first() { (evidence) }
                 @for (name, evidence) in failures.iter().skip(1) {
                     details { summary { "Also: " (render_code_spans(name)) } (evidence) }

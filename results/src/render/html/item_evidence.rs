@@ -40,7 +40,6 @@ fn run_evidence(run: &VerdictDocument, trace: Option<&Trace>) -> Markup {
     let crashed_node = run.nodes.iter().find(|node| node.exit.is_some());
 
     html! {
-        @if let Some(anomaly) = run.primary_anomaly() { (anomaly_evidence(anomaly, run)) }
         (log_block("Node state", &state))
         @if let Some(node) = crashed_node {
             (stderr_block(&node.id, &node.stderr_tail))
@@ -48,9 +47,9 @@ fn run_evidence(run: &VerdictDocument, trace: Option<&Trace>) -> Markup {
             (stderr_block(&excerpt.node, &excerpt.lines))
         }
         @if let Some(anomaly) = run.primary_anomaly() {
-            @if let Some(trace) = trace { (render_sequence(trace, anomaly)) }
+            (anomaly_evidence(anomaly, run, trace))
             details {
-                summary { "About " (anomaly.kind) }
+                summary { "Typical causes of " (anomaly.kind) ", which may not be yours" }
                 p.prose { (render_code_spans(anomaly.kind.meaning())) }
             }
         }
@@ -87,7 +86,7 @@ fn render_mismatch(mismatch: &Mismatch) -> Markup {
     }
 }
 
-fn anomaly_evidence(anomaly: &Anomaly, run: &VerdictDocument) -> Markup {
+fn anomaly_evidence(anomaly: &Anomaly, run: &VerdictDocument, trace: Option<&Trace>) -> Markup {
     const MAX_MESSAGE_CHARS: usize = 400;
 
     let mut rows = Vec::new();
@@ -101,11 +100,18 @@ fn anomaly_evidence(anomaly: &Anomaly, run: &VerdictDocument) -> Markup {
         ]);
     }
 
+    let diagram = html! { @if let Some(trace) = trace { (render_sequence(trace, anomaly)) } };
     let steps = explanation_steps(&anomaly.steps);
     html! {
         @if !steps.is_empty() {
             ol { @for step in steps { li { (step) } } }
         }
-        (table("Messages", &["time", "op", "from → to", "message"], Controls::None, &rows))
+        (diagram)
+        @if !rows.is_empty() {
+            details open[diagram.0.is_empty()] {
+                summary { "Operations by number" }
+                (table("Messages", &["time", "op", "from → to", "message"], Controls::None, &rows))
+            }
+        }
     }
 }

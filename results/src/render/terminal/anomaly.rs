@@ -183,7 +183,7 @@ fn omit_middle(rows: &mut Vec<Row>, max_rows: usize) {
         time: 0,
         op: GAP.to_owned(),
         route: GAP.to_owned(),
-        message: format!("{omitted} more messages in the HTML report"),
+        message: format!("{omitted} more messages"),
         tone: Tone::Faint,
         is_redundant: false,
     };
