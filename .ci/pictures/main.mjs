@@ -78,7 +78,7 @@ async function resultPages() {
   await open("runs/raft/report.html", { width: 1200 });
   await screenshot("plots.png", 800, 1);
   await open("runs/class/report.html", { width: 1200 });
-  await screenshot("class.png", 620, 1);
+  await screenshot("class.png", 820, 1);
   const server = spawn("splitbrain", ["serve", "--port", "0"], { env });
   try {
     await open(`${await once(server.stdout, "data")}`.trim(), { width: 1200 });
