@@ -30,7 +30,7 @@ done | {} node echo
         binary()
     );
     fs::write(dir.join("node.sh"), script).expect("write failed");
-    let test = "test -q -w echo --bin ./node.sh --out run --node-count 1 --concurrency 1 --rate 5 \
+    let test = "test -v -w echo --bin ./node.sh --out run --node-count 1 --concurrency 1 --rate 5 \
                 --time-limit 3 --seed 7";
     let args: Vec<&str> = test.split_whitespace().collect();
     let output = splitbrain(dir, &args);
