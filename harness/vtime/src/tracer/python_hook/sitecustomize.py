@@ -56,6 +56,11 @@ def on_breakpoint(*arguments, **options):
 
 def on_exception(kind, error, traceback, report=sys.excepthook):
     on_failure("Uncaught", error, traceback)
+    # If the process lives on, nothing else distinguishes this from the log of a handled error.
+    is_uncaught = isinstance(error, Exception) and error is getattr(sys, "last_value", None)
+    if is_uncaught and sys.stderr and "threading" in sys.modules:
+        if sum(not thread.daemon for thread in sys.modules["threading"].enumerate()) > 1:
+            sys.stderr.write("Exception in thread MainThread:\n")
     report(kind, error, traceback)
 
 
