@@ -74,6 +74,7 @@ pub(crate) enum Command {
     #[command(hide = true)]
     Worker(worker::WorkerArgs),
     /// List workloads, suites, faults, models or past runs.
+    #[command(arg_required_else_help = true)]
     List {
         /// The kind of item to list.
         #[arg(value_enum, value_name = "KIND")]

@@ -188,6 +188,9 @@ impl SuiteSource for SuiteSelection {
         let flags = format!("--dir . --seed {seed}{}", self.flags(target));
 
         let mut args = vec![file_name.to_owned()];
+        for id in &self.items {
+            args.extend(["--item".to_owned(), id.clone()]);
+        }
         args.extend(shlex::split(&flags).expect("the flags are quoted"));
         args
     }

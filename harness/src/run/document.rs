@@ -12,6 +12,7 @@ use results::run_dir::{EvidenceQuery, RecordingSummary};
 use results::{RunDir, VerdictDocument};
 use workloads::Scenario;
 use workloads::event::ExitStatus;
+use workloads::remove_maelstrom_note;
 
 use super::clock::Reproducibility;
 use super::command::{ExecutionMode, replay_command, test_command};
@@ -45,10 +46,10 @@ pub(super) fn write_verdict(
 ) -> VerdictDocument {
     let mut report = run.outcome.report;
     if settings.trust.is_graded() {
-        report
-            .checks
-            .iter_mut()
-            .for_each(CheckResult::remove_run_advice);
+        for check in &mut report.checks {
+            check.remove_run_advice();
+            remove_maelstrom_note(check);
+        }
     }
     let mut base = base_verdict(directory, report.checks, run.recording, run.circumstances);
     base.evidence.uncaught = find_uncaught(plan, &run.nodes, &base);
@@ -172,8 +173,9 @@ fn select_switches(
         .checks
         .iter()
         .find_map(|check| check.anomalies.first())?;
-    // The race detector names both accesses itself, wherever the threads have switched.
-    if anomaly.kind == AnomalyKind::DataRace {
+    // The race detector names both accesses itself, wherever the threads have switched. A thread
+    // may have died long before the anomaly, so the nearest switches would mislead.
+    if anomaly.kind == AnomalyKind::DataRace || document.evidence.uncaught.is_some() {
         return None;
     }
 

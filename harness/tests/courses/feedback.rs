@@ -1,4 +1,4 @@
-//! What a student and a teacher get to read.
+//! The explanations and pages for students and teachers.
 
 use serde_json::json;
 use support::require;
@@ -15,6 +15,20 @@ fn dead_thread_comes_before_its_symptom() {
          send(peer, type=\"gossip\", messages=seen)",
     );
     env.assert_succeeds("grep -q '<h1.*dead_thread.py:9' runs/latest/report.html");
+}
+
+#[test]
+fn dead_main_thread_is_shown_although_its_process_lives() {
+    let env = require!(set_up());
+    env.write(
+        "main.py",
+        "import threading\nthreading.Timer(999, print).start()\n{}[7]\n",
+    );
+    env.assert_prints(
+        "splitbrain test -w echo --node-count 1 --bin main.py",
+        1,
+        "Uncaught error at main.py:3 on n0: KeyError: 7",
+    );
 }
 
 #[test]
@@ -71,6 +85,8 @@ fn student_page_stands_alone() {
 
     let (_, rest) = page.split_once("\"command\"><code>splitbrain ").unwrap();
     let (args, _) = rest.split_once('<').unwrap();
+    let same_commands = page.matches(&format!("<code>splitbrain {args}<")).count();
+    assert_eq!(same_commands, 2, "the teacher selected only this item");
     env.assert_exits(&format!("cd home && splitbrain {args} --out ../own"), 1);
     let own: serde_json::Value = env.stdout("cat own/grade.json").parse().unwrap();
     let mut grade = class["submissions"][0]["grade"].clone();
@@ -88,6 +104,19 @@ fn student_page_stands_alone() {
 }
 
 #[test]
+fn page_shows_the_first_wrong_response_and_its_update() {
+    let env = require!(set_up());
+    env.assert_exits(
+        "sed 's/total += /total += 100 * /' feedback/local_counter.py > large.py && \
+         splitbrain grade counter --item cluster --bin large.py --out g",
+        1,
+    );
+    let page = env.stdout("cat g/report.html");
+    let (last, first) = page.split_once("Earlier in this run").unwrap();
+    assert!(last.contains("delta") && first.contains("delta"), "{page}");
+}
+
+#[test]
 fn class_report_groups_mistakes_by_title() {
     let env = require!(set_up());
     env.assert_succeeds(
@@ -99,7 +128,7 @@ fn class_report_groups_mistakes_by_title() {
         "splitbrain grade vector-kv --item dominates-some --all class --csv points.csv",
         1,
         "2 submissions: A put replaces only the siblings that it dominates
-         ann.py and bob.py failed dominates-some.
+         ann.py and bob.py failed the item dominates-some.
          Not fully graded: 1 submission
          What to do: Name the program
          Median score: 4. Not graded: 1.",

@@ -32,7 +32,7 @@ pub struct GradeDocument {
     /// The command that repeats this grading.
     pub replay: String,
     /// For a submission of a class, the arguments of `grade` with which its author gets this result
-    /// in their own folder, starting with the suite. Empty if they are unknown.
+    /// in their own folder, starting with the suite and any `--item`. Empty if they are unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub student_args: Option<Vec<String>>,
     /// The sandbox that the programs ran in.
@@ -156,13 +156,22 @@ impl GradeDocument {
         self.student_args.is_some() || self.has_hidden_items()
     }
 
-    /// Returns the command with which a student runs one item, or else the whole suite.
+    /// Returns the command with which a student runs one item, or else all items of this grade.
     pub(crate) fn student_command(&self, item: Option<&str>) -> Option<String> {
-        let (suite, flags) = self.student_args.as_ref()?.split_first()?;
-        let mut words = vec!["splitbrain", "grade", suite];
-        if let Some(id) = item {
-            words.extend(["--item", id]);
+        let (suite, mut flags) = self.student_args.as_ref()?.split_first()?;
+        let mut ids = Vec::from_iter(item);
+        // The staff's own selection may name hidden items.
+        while let [flag, _, rest @ ..] = flags
+            && flag == "--item"
+        {
+            flags = rest;
+            if ids.is_empty() {
+                ids.extend(self.items.iter().map(|item| item.id.as_str()));
+            }
         }
+
+        let mut words = vec!["splitbrain", "grade", suite];
+        words.extend(ids.into_iter().flat_map(|id| ["--item", id]));
         words.extend(flags.iter().map(String::as_str));
         Some(Vec::from_iter(words.into_iter().map(shell_quote)).join(" "))
     }

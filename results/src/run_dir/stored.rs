@@ -70,8 +70,9 @@ pub(crate) fn locate_grade(grade: &mut GradeDocument, dir: &Path) -> Result<(), 
 
 /// Returns whether arguments of `grade` only choose how the current folder is checked.
 fn are_harmless(args: &[String]) -> bool {
-    const FLAGS: [&str; 8] = [
+    const FLAGS: [&str; 9] = [
         "--availability",
+        "--item",
         "--lenient",
         "--recovery",
         "--seed",
@@ -80,13 +81,14 @@ fn are_harmless(args: &[String]) -> bool {
         "--verify",
         "--without",
     ];
-    let [suite, dir_flag, dir, rest @ ..] = args else {
+    let Some(dir_index) = args.windows(2).position(|pair| pair == ["--dir", "."]) else {
         return false;
     };
     let is_harmless = |arg: &String| {
         !arg.contains('/') && (!arg.starts_with('-') || FLAGS.contains(&arg.as_str()))
     };
-    dir_flag == "--dir" && dir == "." && is_harmless(suite) && rest.iter().all(is_harmless)
+    let mut others = args[..dir_index].iter().chain(&args[dir_index + 2..]);
+    others.all(is_harmless)
 }
 
 fn locate_items(items: &mut [ItemResult], parent: &Path) -> Result<(), RunDirError> {

@@ -10,10 +10,12 @@ use crate::run_dir::JournalEvent;
 
 /// Limit on the messages that the anomaly itself names.
 const MAX_DIRECT: usize = 16;
-/// The number of messages that are shown after the first operation, and before the last one.
+/// The number of messages that are shown after the first operation.
 const AFTER_FIRST_OP: usize = 4;
-const BEFORE_LAST_OP: usize = 8;
-/// The same before an anomaly that names no operation.
+/// Limits on the messages before the last operation, in total and of one type.
+const BEFORE_LAST_OP: usize = 14;
+const MAX_PER_TYPE: usize = 3;
+/// The number of messages before an anomaly that names no operation.
 const WITHOUT_OPS: usize = 60;
 const MAX_FAULT_EVENTS: usize = 8;
 
@@ -78,15 +80,7 @@ impl Trace {
             .filter_map(|op| Some((op, self.message_index(op.request?)?)))
             .collect();
         let Some(&(last_op, last)) = requests.last() else {
-            let end = anomaly.messages.iter().max().unwrap_or(&u64::MAX);
-            // The start has the writes, and a client that retries can fill the end.
-            let ids = self
-                .messages
-                .iter()
-                .map(|message| message.id)
-                .filter(|id| id <= end);
-            let last_ids = ids.clone().rev().take(WITHOUT_OPS / 2);
-            return ids.take(WITHOUT_OPS / 2).chain(last_ids).collect();
+            return self.outer_messages(anomaly);
         };
 
         let (_, first) = requests[0];
@@ -98,8 +92,7 @@ impl Trace {
             .response
             .and_then(|id| self.message_index(id))
             .unwrap_or(last);
-        let messages = &self.messages[..end];
-        let told = messages
+        let told = self.messages[..end]
             .iter()
             .skip(first)
             .filter(|message| {
@@ -107,30 +100,65 @@ impl Trace {
             })
             .filter(has_key)
             .take(AFTER_FIRST_OP);
-        // Polling clients must not displace the peers, or the other way round.
-        let heard = |is_from_peer: bool| {
-            messages
-                .iter()
-                .rev()
-                .filter(move |message| {
-                    message.dest == self.messages[last].dest
-                        && (message.src < self.node_count) == is_from_peer
-                })
-                .filter(has_key)
-                .take(BEFORE_LAST_OP / 2)
-        };
+        let arrivals = self.arrivals(self.messages[last].dest, end);
+        let heard = self.select_latest(arrivals.filter(has_key));
 
-        let mut ids: Vec<u64> = told
-            .chain(heard(true))
-            .chain(heard(false))
-            .map(|message| message.id)
-            .collect();
+        let mut ids: Vec<u64> = told.chain(heard).map(|message| message.id).collect();
         for op in &self.ops {
             if op.request.is_some_and(|id| ids.contains(&id)) {
                 ids.extend(op.response);
             }
         }
         ids
+    }
+
+    /// Iterates over the messages for `node` in the order of their delivery or loss, until the
+    /// message with the index `end` is sent.
+    fn arrivals(&self, node: usize, end: usize) -> impl Iterator<Item = &Message> {
+        self.events
+            .iter()
+            .take_while(move |event| event.event != JournalEvent::Send || event.subject != end)
+            .filter(|event| matches!(event.event, JournalEvent::Deliver | JournalEvent::Drop))
+            .map(|event| &self.messages[event.subject])
+            .filter(move |message| message.dest == node)
+    }
+
+    /// Returns the last few `arrivals` of each type, so that reads and acknowledgments do not
+    /// displace updates.
+    fn select_latest<'a>(&self, arrivals: impl Iterator<Item = &'a Message>) -> Vec<&'a Message> {
+        let mut counts = BTreeMap::new();
+        let mut latest = Vec::new();
+        for message in Vec::from_iter(arrivals).into_iter().rev() {
+            let is_from_peer = message.src < self.node_count;
+            let count = counts.entry((is_from_peer, &message.kind)).or_insert(0);
+            *count += 1;
+            if *count <= MAX_PER_TYPE {
+                latest.push(message);
+            }
+        }
+        latest.truncate(BEFORE_LAST_OP);
+        latest
+    }
+
+    /// Returns the IDs of the first messages of the run, and of the last ones before `anomaly`. The
+    /// start has the writes, and a client that retries can fill the end.
+    fn outer_messages(&self, anomaly: &Anomaly) -> Vec<u64> {
+        let dropped: BTreeSet<u64> = self
+            .events
+            .iter()
+            .filter(|event| event.event == JournalEvent::Drop)
+            .map(|event| self.messages[event.subject].id)
+            .collect();
+
+        let end = anomaly.messages.iter().max().unwrap_or(&u64::MAX);
+        let ids = self
+            .messages
+            .iter()
+            .filter(|message| message.kind != "connection" || dropped.contains(&message.id))
+            .map(|message| message.id)
+            .filter(|id| id <= end);
+        let last_ids = ids.clone().rev().take(WITHOUT_OPS / 2);
+        ids.take(WITHOUT_OPS / 2).chain(last_ids).collect()
     }
 
     fn message_index(&self, id: u64) -> Option<usize> {

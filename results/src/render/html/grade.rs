@@ -13,7 +13,7 @@ use super::layout::{
 };
 use super::run::uncaught_notice;
 use super::table::{Cell, Controls, table};
-use crate::document::{GradeDocument, ItemResult, VerdictDocument};
+use crate::document::{GradeDocument, ItemCause, ItemResult, VerdictDocument};
 use crate::quote::escape_control;
 use crate::render::terminal::{cause_number, group_by_cause};
 use crate::run_dir::{REPORT_FILE, START_DIR};
@@ -150,7 +150,7 @@ impl GradePage<'_> {
                     p { "Runs: " (run_links(item, Path::new(""), links)) }
                 }
             } @else if let Some(command) = self.grade.student_command(Some(&item.id)) {
-                (command_block(&command))
+                @if leaf.cause != ItemCause::NotAttempted { (command_block(&command)) }
             }
         }
     }
@@ -215,12 +215,14 @@ fn points_bar(grade: &GradeDocument) -> Markup {
 
 /// Returns the cells of an item. A failed item links to its entry in `causes`.
 fn item_row(item: &ItemResult, causes: &[Vec<&ItemResult>], links: Option<&LinkBase>) -> Vec<Cell> {
+    // Only the author of the suite can strengthen a weak item.
+    let shows_note = !item.note.is_empty() && (!item.weak || links.is_some());
     let description = html! {
         (render_code_spans(&item.title))
         @if item.hidden_until().is_some() { " " span.tag { "hidden" } }
         @if let Some(number) = cause_number(causes, item) {
             " · " a href={ "#cause-" (number) } { (item.failure_kind()) }
-        } @else if !item.note.is_empty() {
+        } @else if shows_note {
             div.soft { (render_code_spans(&item.note)) }
         }
         @if !item.program.is_empty() { div.soft { code { (escape_control(&item.program)) } } }

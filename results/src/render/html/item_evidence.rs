@@ -29,6 +29,12 @@ pub(super) fn item_evidence(
         @if let Some(error) = &item.uncaught { (log_block("Stack trace", &trace_excerpt(error))) }
         (log_block("Last requests and responses", &item.requests))
         @if let Some(mismatch) = item.mismatches.first() { (render_mismatch(mismatch)) }
+        @if item.mismatches.len() > 1 {
+            details {
+                summary { "Later responses that are also wrong" }
+                @for mismatch in &item.mismatches[1..] { (render_mismatch(mismatch)) }
+            }
+        }
         (log_block(stderr_title(item), &stderr))
         @if let Some(run) = run { (run_evidence(run, trace)) }
     }
@@ -48,12 +54,28 @@ fn run_evidence(run: &VerdictDocument, trace: Option<&Trace>) -> Markup {
         }
         @if let Some(anomaly) = run.primary_anomaly() {
             (anomaly_evidence(anomaly, run, trace))
+            @if let Some(earlier) = find_earlier_anomaly(run, anomaly) {
+                p.prose { b { "Earlier in this run: " } (render_code_spans(&earlier.summary)) }
+                (anomaly_evidence(earlier, run, trace))
+            }
             details {
                 summary { "Typical causes of " (anomaly.kind) ", which may not be yours" }
                 p.prose { (render_code_spans(anomaly.kind.meaning())) }
             }
         }
     }
+}
+
+/// Returns the first recorded anomaly of the same kind, if it precedes `primary`. A final read
+/// states the damage best, but the first wrong response is closer to its cause.
+fn find_earlier_anomaly<'a>(run: &'a VerdictDocument, primary: &Anomaly) -> Option<&'a Anomaly> {
+    let last_op = |anomaly: &Anomaly| anomaly.ops.iter().max().copied();
+    run.checks
+        .iter()
+        .flat_map(|check| &check.anomalies)
+        .filter(|anomaly| anomaly.kind == primary.kind && !anomaly.ops.is_empty())
+        .min_by_key(|anomaly| last_op(anomaly))
+        .filter(|anomaly| last_op(anomaly) < last_op(primary))
 }
 
 /// Renders the last lines of a node's stderr, except those that only log a message.

@@ -90,5 +90,6 @@ fn describe_fates(row: &ExcerptRow<'_>) -> String {
             phrases.push(format!("arrived at {}", format_seconds(fate.time_ns)));
         }
     }
+    phrases.dedup();
     phrases.join(", ")
 }

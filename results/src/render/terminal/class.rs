@@ -142,7 +142,12 @@ fn render_failure_group(group: &FailureGroup<'_>, style: Style) -> String {
         group.title()
     );
     let mut text = style.paint(Tone::Strong, wrap_to_terminal(&title, style).trim_end()) + "\n";
-    text += &paragraph(&format!("{} failed {}.", list(names), list(items)));
+    let noun = if items.len() == 1 { "item" } else { "items" };
+    text += &paragraph(&format!(
+        "{} failed the {noun} {}.",
+        list(names),
+        list(items)
+    ));
 
     let note = escape_and_truncate_end(&example.note, MAX_NOTE_CHARS);
     text + &paragraph(&format!("{}: {note}", names[0]))

@@ -35,6 +35,7 @@ fn describe_traffic(message: &Value) -> Option<String> {
             Some(format!("{method} {path}"))
         }
         "response" => message.get("status").map(Value::to_string),
+        "connection" => Some(format!("connect to port {}", message.get("port")?)),
         "data" if message.get("connection").is_some() => {
             let text = message["text"].as_str().filter(|text| !text.is_empty())?;
             let words: Vec<&str> = text.split_whitespace().collect();

@@ -39,8 +39,8 @@ pub(super) fn wrong_status(
     let advice = if is_count_wrong {
         "`siblings` is the number of values that the key now has, including the new one."
     } else {
-        "Compare clocks entry by entry: a clock dominates another if no entry is smaller and at \
-         least one is greater."
+        "A put must be compared with every sibling. A clock dominates another if no entry is \
+         smaller and at least one is greater."
     };
 
     let summary = format!(

@@ -186,8 +186,8 @@ impl PerKindMonitor {
         }
         if self.blocked.failed() > 0 {
             return vec![self.blocked.to_anomaly(
-                "Unavailable: requests timed out during a fault, but this workload requires every \
-                 running node to respond even when it cannot reach the others.",
+                "Unavailable: requests timed out, but this workload requires every running node to \
+                 respond, even when the others are slow or unreachable.",
             )];
         }
         self.unresponsive_nodes()

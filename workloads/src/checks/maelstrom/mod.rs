@@ -134,13 +134,23 @@ pub(crate) fn apply_rules(
             );
             check.excuse(warning);
         } else if passes_all {
-            check.summary += &format!(
-                " Maelstrom would pass this because {reason}. Use --lenient to apply Maelstrom's \
-                 rules."
-            );
+            check.summary += &format_note(&reason);
         }
         check
             .stats
             .insert(PASS_REASON_KEY.to_owned(), reason.into());
+    }
+}
+
+fn format_note(reason: &str) -> String {
+    format!(
+        " Maelstrom would pass this because {reason}. Use --lenient to apply Maelstrom's rules."
+    )
+}
+
+/// Removes the note that Maelstrom would pass `check`, for a reader who did not choose the rules.
+pub fn remove_maelstrom_note(check: &mut CheckResult) {
+    if let Some(serde_json::Value::String(reason)) = check.stats.get(PASS_REASON_KEY) {
+        check.summary = check.summary.replace(&format_note(reason), "");
     }
 }

@@ -120,12 +120,24 @@ impl ExpectedText {
         match self {
             Self::Equals(text) => quote(text),
             Self::Contains(part) => format!("text containing {}", quote(part)),
-            Self::Matches(pattern) => format!("text matching /{pattern}/"),
+            Self::Matches(pattern) => describe_pattern(pattern.as_str()),
             Self::Lines(lines) => {
                 format!("these lines in any order: {}", quote(&lines.join("\n")))
             }
             Self::SameAsFile { path, text } => format!("the {} bytes of {path}", text.len()),
         }
+    }
+}
+
+/// Describes a regular expression, in words if it only asks for strings in a certain order.
+fn describe_pattern(pattern: &str) -> String {
+    let is_literal = |part: &str| regex::escape(part) == part;
+    match pattern.strip_prefix("(?s)") {
+        Some(rest) if rest.split(".*").all(is_literal) => {
+            let parts: Vec<String> = rest.split(".*").map(quote).collect();
+            format!("text containing {}", parts.join(" and then "))
+        }
+        _ => format!("text matching /{pattern}/"),
     }
 }
 
@@ -322,5 +334,12 @@ mod tests {
         assert_eq!(check_message(&lines, "a\nb\n"), "right");
         assert!(check_message(&lines, "a\nc").ends_with(r#": "b" is missing"#));
         assert!(check_message(&lines, "a\na\nb").starts_with("found"));
+    }
+
+    #[test]
+    fn only_literals_are_described_in_words() {
+        let words = describe_pattern("(?s)a.*b");
+        assert_eq!(words, r#"text containing "a" and then "b""#);
+        assert_eq!(describe_pattern("(?s)a.*b+"), "text matching /(?s)a.*b+/");
     }
 }

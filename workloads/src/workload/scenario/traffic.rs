@@ -79,7 +79,7 @@ impl TrafficCondition {
 impl fmt::Display for TrafficCondition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let kind = match self.request {
-            Some(_) => "acknowledged request",
+            Some(_) => "successful (2xx) request",
             None => "data",
         };
         if self.from == self.to {
