@@ -34,8 +34,13 @@ fn dead_main_thread_is_shown_although_its_process_lives() {
 #[test]
 fn dead_thread_is_a_warning_in_a_pass() {
     let env = require!(set_up());
+    let node = include_str!("../fixtures/nodes/grading/vector_gossip.py");
+    env.write(
+        "vector_dead_gossip.py",
+        &node.replace(": store}", ": stroe}"),
+    );
     env.assert_prints(
-        "splitbrain grade vector-kv --item partition --bin feedback/vector_dead_gossip.py --out g",
+        "splitbrain grade vector-kv --item partition --bin vector_dead_gossip.py --out g",
         0,
         "Warning: Uncaught error at vector_dead_gossip.py:... NameError",
     );
@@ -122,7 +127,7 @@ fn class_report_groups_mistakes_by_title() {
     env.assert_succeeds(
         "mkdir -p class/eve && echo sorry > class/eve/notes.txt && \
          tee class/ann.py class/bob.py < feedback/vector_keeps_dominated.py && \
-         tee class/cat.py class/dan.py < feedback/vector_dead_gossip.py",
+         tee class/cat.py class/dan.py < $FIXTURES/nodes/grading/vector_gossip.py",
     );
     env.assert_prints(
         "splitbrain grade vector-kv --item dominates-some --all class --csv points.csv",

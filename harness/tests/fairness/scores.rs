@@ -43,6 +43,39 @@ fn late_first_gossip_is_tested() {
 }
 
 #[test]
+fn cursor_that_is_shared_between_peers_fails() {
+    let env = require!(TestEnv::new());
+    let node = include_str!("../fixtures/nodes/grading/lww_pulls_changes.py");
+    let shared = node.replace("cursors[peer]", "cursors[me]");
+    env.write("class/correct.py", node);
+    env.write("class/shared.py", &shared);
+
+    let command = grade_item("lww-kv", "partition");
+    assert_scores(&env, &command, &[Some(4), Some(0)]);
+}
+
+#[test]
+fn cached_digest_must_follow_the_responses_of_peers() {
+    let env = require!(TestEnv::new());
+    let node = include_str!("../fixtures/students/anti-entropy/right_gossip.py")
+        .replace("import json", "import functools, json")
+        .replace("def digest", "@functools.lru_cache\ndef digest")
+        .replace(
+            "learn(messages):",
+            "learn(messages):\n    digest.cache_clear()",
+        );
+    let stale = node.replace(
+        r#"learn(body.get("local_messages", []))"#,
+        r#"state["seen"] = list({*state["seen"], *body.get("local_messages", [])})"#,
+    );
+    env.write("class/correct.py", &node);
+    env.write("class/stale.py", &stale);
+
+    let command = grade_item("anti-entropy", "long-outage");
+    assert_scores(&env, &command, &[Some(2), Some(0)]);
+}
+
+#[test]
 fn count_that_fits_no_reading_fails() {
     let env = require!(TestEnv::new());
 

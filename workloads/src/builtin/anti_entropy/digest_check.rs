@@ -89,7 +89,8 @@ impl DigestCheck {
             format!(
                 "Digest collision: {nodes} returned the digest {} for different sets. Only the set \
                  at op {} has {}, and only the set at op {} has {}. Hash the sorted elements with \
-                 separators, and do not rely on their sum, xor or count.",
+                 separators, and do not rely on their sum, xor or count. If you cache the \
+                 digest, recompute it whenever the set changes.",
                 observed.digest,
                 other.op + 1,
                 interner.format_set(&only_earlier),
