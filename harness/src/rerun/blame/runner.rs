@@ -34,7 +34,7 @@ pub(crate) fn blame(
 ) -> Result<BlameDocument, FatalError> {
     let baseline = replay(recorded, program, horizon, executor)?;
     executor.reporter.info(&format!(
-        "Searching for the point at which it becomes likely that {}.",
+        "Searching for the point at which it becomes likely\nthat {}.",
         baseline.failure
     ));
 

@@ -34,7 +34,7 @@ fn format_remaining_faults(plan: &Plan) -> String {
     for fault in &plan.faults {
         let start = describe_start(fault);
         let end = describe_end(fault);
-        text += &format!("  {start} to {end}  {}\n", plan.fault_spec(fault));
+        text += &format!("  {start} to {end}\n    {}\n", plan.fault_spec(fault));
     }
     text
 }

@@ -10,11 +10,12 @@ use tabled::settings::{Alignment, Color, Padding, Style as Frame};
 use super::style::{Style, Tone};
 use super::text::{display_width, wrap};
 
-/// Maximum width of each table column but the last, in terminal columns.
-const MAX_COLUMN_WIDTH: usize = 28;
+/// Maximum width of each table column but the last, in terminal columns. It fits the longest name
+/// of a consistency level.
+const MAX_COLUMN_WIDTH: usize = 33;
 
-/// Minimum width to which the last table column is wrapped, in terminal columns.
-const MIN_LAST_WIDTH: usize = 20;
+/// Minimum width to which a table column is wrapped, in terminal columns.
+const MIN_WIDTH: usize = 20;
 
 /// The number of spaces between two table columns.
 pub(super) const COLUMN_GAP: usize = 2;
@@ -155,8 +156,16 @@ impl Grid {
             for width in others.iter_mut() {
                 *width = (*width).min(MAX_COLUMN_WIDTH);
             }
-            let taken: usize = others.iter().map(|width| width + COLUMN_GAP).sum();
-            let available = columns.saturating_sub(taken).max(MIN_LAST_WIDTH);
+            let mut taken: usize = others.iter().map(|width| width + COLUMN_GAP).sum();
+            while taken + MIN_WIDTH.min(*last) > columns
+                && let Some(widest) = others.iter_mut().max()
+                && *widest > MIN_WIDTH
+            {
+                *widest -= 1;
+                taken -= 1;
+            }
+
+            let available = columns.saturating_sub(taken).max(MIN_WIDTH);
             *last = available.min(*last);
         }
         widths
@@ -184,5 +193,20 @@ impl Grid {
                 }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn widest_columns_give_way_to_the_terminal() {
+        let mut grid = Grid::new(&[]);
+        grid.push(Vec::from(
+            [30, 99, 5, 99].map(|width| "x".repeat(width).into()),
+        ));
+        assert_eq!(grid.column_widths(120), [30, 33, 5, 46]);
+        assert_eq!(grid.column_widths(80), [25, 24, 5, 20]);
     }
 }
