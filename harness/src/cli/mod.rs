@@ -104,7 +104,8 @@ fn init_sandbox(command: &Command, output: &output::Output) -> Result<Settings, 
         crate::program::require_utf8_dirs(out.as_slice())
             .map_err(|error| FatalError::new(Exit::Config, error.to_string()))?;
     }
-    let settings = limits.init_sandbox(out.as_slice())?;
+    let mut settings = limits.init_sandbox(out.as_slice())?;
+    settings.announces_builds = !output.quiet && !output.progress;
 
     // The report of a campaign or of `grade --all` covers many runs, possibly from several
     // machines, so print this machine's sandbox status up front.

@@ -96,7 +96,14 @@ pub(super) fn walk(root: &Path) -> impl Iterator<Item = walkdir::Result<DirEntry
 
 /// Returns the files below `dir` that a compiler reads.
 pub(crate) fn compiled_sources(dir: &Path) -> impl Iterator<Item = PathBuf> {
-    let manifests = ["CMakeLists.txt", "Cargo.toml", "Makefile", "pom.xml"];
+    let manifests = [
+        "CMakeLists.txt",
+        "Cargo.lock",
+        "Cargo.toml",
+        "Makefile",
+        "go.mod",
+        "pom.xml",
+    ];
     let is_compiled = move |path: &PathBuf| {
         Language::from_extension(path).is_some_and(Language::is_compiled)
             || has_extension(path, &["h", "hpp", "ts"])

@@ -33,6 +33,24 @@ fn go_test_runs_from_any_directory_with_its_flags() {
 }
 
 #[test]
+fn replay_compares_the_sources_and_not_the_executables() {
+    let env = require!(TestEnv::with_tools(&["go"]));
+    write_go_module(&env, "func TestWrong(t *testing.T) { panic(1) }");
+    env.assert_exits(&format!("{TEST} -- go test ./..."), 1);
+
+    // As in another clone, the tests are now built at another path, which the executable contains.
+    env.write("notes.txt", &env.stdout("pwd"));
+    env.assert_prints(
+        "splitbrain replay 2>&1",
+        0,
+        "Building the tests. ... The replay is identical",
+    );
+
+    write_go_module(&env, "func TestWrong(t *testing.T) { panic(2) }");
+    env.assert_prints("splitbrain replay", 1, "The program changed");
+}
+
+#[test]
 fn compile_error_is_not_repeated_for_every_seed() {
     let env = require!(TestEnv::with_tools(&["go"]));
     write_go_module(&env, "func TestA(t *testing.T) { missing() }");

@@ -18,6 +18,7 @@ use super::inputs::cache_key;
 use super::programs::Programs;
 use super::steps::{Step, StepKind, assign_seeds, find_steps};
 use super::{NOMINAL_DURATION_S, Root, staging};
+use crate::os::terminal;
 use crate::prepare::build::{
     BuildCommand, Builder, CacheEntry, CommandError, CommandFailure, Dependencies, find_excuse,
     shell_program,
@@ -159,6 +160,10 @@ async fn run_steps(
     );
 
     for step in steps {
+        if programs.settings.announces_builds && matches!(step.kind, StepKind::Tests(_)) {
+            terminal::eprintln("Building the tests. With an empty cache, this can take minutes.");
+        }
+
         let dir = match &step.program.dir {
             Some(dir) => root.join(dir),
             None => root.clone(),

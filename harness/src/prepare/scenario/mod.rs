@@ -52,6 +52,7 @@ pub use packages::{MissingPackages, check_packages};
 pub(crate) use packages::{named_programs, package_versions};
 use programs::{Programs, Version};
 pub(crate) use staging::LargeInputs;
+pub(crate) use test_build::TESTS_DIR;
 
 /// Nominal length of a run over TCP including its builds, in seconds. The CPU and wall-clock limits
 /// are derived from it.

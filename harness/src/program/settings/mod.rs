@@ -43,6 +43,9 @@ pub struct Settings {
     pub(crate) sources: Sources,
     /// Present in a confined worker.
     pub(crate) worker: Option<WorkerSettings>,
+    /// Whether to say on stderr that tests are being built. Nobody sees the stderr of a worker.
+    #[serde(skip)]
+    pub(crate) announces_builds: bool,
     /// A cache of the paths that every program can read, which depend on `variables`.
     #[serde(skip)]
     pub(super) base_view: Arc<OnceLock<View>>,
@@ -90,6 +93,7 @@ impl Settings {
             search_path: None,
             sources: Sources::default(),
             worker: None,
+            announces_builds: false,
             base_view: Arc::default(),
         }
     }

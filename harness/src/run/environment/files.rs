@@ -13,6 +13,7 @@ use vtime::{HOOKS_ROOT, NODES_ROOT, World, relative_to_program};
 use workloads::Scenario;
 
 use crate::driver::RunSpec;
+use crate::prepare::scenario::TESTS_DIR;
 use crate::prepare::{OUTPUT_DIR, compiled_sources};
 use crate::program::fingerprint::{ReadBudget, binary_hash, hash_file, shell_words};
 use crate::program::sandbox_policy::{SandboxFactory, is_installed, submission_root};
@@ -22,7 +23,13 @@ use crate::program::{Program, Settings, program_argv, shebang_interpreters};
 const MAX_INTERPRETERS: usize = 5;
 
 /// The directories of a project whose files are installed or generated.
-const PACKAGE_DIRS: [&str; 4] = ["site-packages", "node_modules", "__pycache__", OUTPUT_DIR];
+const PACKAGE_DIRS: [&str; 5] = [
+    "site-packages",
+    "node_modules",
+    "__pycache__",
+    OUTPUT_DIR,
+    TESTS_DIR,
+];
 /// The directories whose files are created by the run or by the kernel.
 const GENERATED_DIRS: [&str; 4] = [NODES_ROOT, HOOKS_ROOT, "/proc", "/sys"];
 /// The length of a fingerprint, in hexadecimal digits.

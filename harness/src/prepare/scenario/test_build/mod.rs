@@ -10,7 +10,7 @@ use crate::prepare::build::{Dependencies, shell_program};
 use crate::program::Program;
 
 /// The directory of the executables and of their command lines, at the top of the project.
-pub(super) const TESTS_DIR: &str = ".splitbrain-tests";
+pub(crate) const TESTS_DIR: &str = ".splitbrain-tests";
 /// The text in a command that stands for the name of the selected test.
 const TEST_PLACEHOLDER: &str = "{test}";
 
