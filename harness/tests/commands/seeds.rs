@@ -40,6 +40,30 @@ fn table_has_rates_replays_and_assumptions_about_timing() {
 }
 
 #[test]
+fn reports_have_the_failures_of_all_seeds_once() {
+    let env = require!(TestEnv::with_exact_replay());
+    env.write(
+        "test_coin.py",
+        "import random, unittest
+is_heads = random.random() < 0.5
+class Coin(unittest.TestCase):
+    def test_heads(self): assert is_heads
+    def test_tails(self): assert not is_heads
+    def test_wrong(self): assert False
+    def test_right(self): pass",
+    );
+
+    let command = format!("{TEST} --seeds 6 --junit runs/junit.xml -- python3 -m unittest");
+    let report = env.stdout(&format!("{command}; test $? = 1"));
+
+    assert_eq!(report.matches("splitbrain replay").count(), 2, "{report}");
+    let xml = env.stdout("cat runs/junit.xml");
+    for (text, count) in [("<failure", 3), ("splitbrain replay", 3), ("test_right", 1)] {
+        assert_eq!(xml.matches(text).count(), count, "{xml}");
+    }
+}
+
+#[test]
 fn run_says_which_threads_it_could_not_explore() {
     let env = require!(TestEnv::with_tools(&["node", "ruby"]));
 

@@ -15,7 +15,7 @@ mod messages;
 mod terminal;
 
 pub use comparison::ReportComparison;
-pub use export::junit::{grade_to_junit, report_to_junit, run_to_junit};
+pub use export::junit::{grade_to_junit, multi_run_to_junit, report_to_junit, run_to_junit};
 pub use export::{ReportCase, TestReport, escape_workflow_commands, grade_to_gradescope};
 pub use html::{
     Dashboard, DashboardQuery, LinkBase, Navigation, campaign_page, class_page, history_page,

@@ -16,7 +16,7 @@ use workloads::{Event, Scenario};
 
 use crate::cli::flags::format::Format;
 use crate::cli::flags::program_args::{ProgramArgs, random_seed};
-use crate::cli::flags::report_flags::hide_score_flag;
+use crate::cli::flags::report_flags::{ReportFlags, hide_score_flag};
 use crate::cli::flags::run_flags::RunFlags;
 use crate::cli::output::Output;
 use crate::cli::output::progress::Progress;
@@ -184,8 +184,16 @@ fn run_until_failure(
             let max_points = max_points.unwrap_or(u64::MAX);
             verdict = crash_points::runner::sweep(&request, verdict, max_points, executor)?;
         }
+        print_run(&verdict, args, output)?;
+
+        // No report may pass while runs are outstanding.
         let is_decisive = verdict.verdict != Verdict::Valid || number + 1 == args.seeds;
-        print_result(&verdict, is_decisive, args, output, &executor.settings)?;
+        let reports = if is_decisive {
+            &args.program.reports
+        } else {
+            &args.program.reports.only_events()
+        };
+        publish_run(&verdict, reports, args, output, &executor.settings)?;
         exit = match executor.signal_exit() {
             Some(signal_exit) => signal_exit,
             None if verdict.circumstances.error.is_some()
@@ -215,17 +223,27 @@ fn print_table(
     output: &Output,
     settings: &Settings,
 ) -> Result<(), FatalError> {
+    let reports = &args.program.reports;
+    let junit_result = reports.write_multi_run_junit(tests);
+
     if let Some(worst) = tests.runs.iter().find(|run| run.verdict == tests.verdict) {
         RunDir::update_latest_link(DEFAULT_STORE_DIR.as_ref(), worst.run_dir.as_ref());
-        print_result(worst, true, args, output, settings)?;
+        let mut shown = worst.clone();
+        if tests.tests.iter().any(|test| test.replay == worst.replay) {
+            // The command follows the table.
+            shown.replay.clear();
+        }
+        print_run(&shown, args, output)?;
+        publish_run(worst, &reports.without_junit(), args, output, settings)?;
     }
     match args.program.format {
-        Format::Json => output.print(&render::multi_run_to_json(tests)?),
+        Format::Json => output.print(&render::multi_run_to_json(tests)?)?,
         Format::Human => output.print(&format!(
             "\n{}",
             render::multi_run_report(tests, output.style())
-        )),
+        ))?,
     }
+    junit_result
 }
 
 /// Prints the summary of all runs, as a JSON document or as one line.
@@ -251,14 +269,10 @@ fn print_summary(
     output.print(&format!("\n{summary}.\n"))
 }
 
-/// Prints one run. Exports it only if it `is_decisive` for the whole command, so that no report
-/// passes while runs are outstanding.
-fn print_result(
+fn print_run(
     verdict: &VerdictDocument,
-    is_decisive: bool,
     args: &TestArgs,
     output: &Output,
-    settings: &Settings,
 ) -> Result<(), FatalError> {
     match args.program.format {
         // With several runs, a single JSON document is printed at the end.
@@ -274,12 +288,17 @@ fn print_result(
             output.print(&report)?;
         }
     }
+    Ok(())
+}
 
-    let reports = if is_decisive {
-        &args.program.reports
-    } else {
-        &args.program.reports.only_events()
-    };
+/// Writes the `reports` of one run, and prints the logs that were requested.
+fn publish_run(
+    verdict: &VerdictDocument,
+    reports: &ReportFlags,
+    args: &TestArgs,
+    output: &Output,
+    settings: &Settings,
+) -> Result<(), FatalError> {
     reports.publish(
         &CommandOutcome::from_run(verdict),
         args.program.format,

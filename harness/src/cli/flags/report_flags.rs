@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use clap::{Arg, Args};
 use results::Exit;
 use results::campaign::CampaignDir;
+use results::document::MultiRunDocument;
 use results::outcome::{CommandOutcome, ResultDocument};
 use results::render::{self, LinkBase, TestReport};
 use results::run_dir::REPORT_FILE;
@@ -25,7 +26,7 @@ use crate::run::report::{render_html, save_grade, save_html};
 /// GitHub's size limit for a step summary. A larger summary is rejected entirely.
 const MAX_SUMMARY_BYTES: u64 = 1 << 20;
 
-/// Report export options. With `test --seeds`, the reports describe the last run.
+/// Report export options.
 #[derive(Debug, Clone, Default, Args)]
 pub(crate) struct ReportFlags {
     /// Write a copy of the HTML report.
@@ -95,6 +96,22 @@ impl ReportFlags {
         Self {
             events: self.events.clone(),
             ..Self::default()
+        }
+    }
+
+    /// Returns these flags without the report that [`Self::write_multi_run_junit`] writes.
+    pub(crate) fn without_junit(&self) -> Self {
+        Self {
+            junit: None,
+            ..self.clone()
+        }
+    }
+
+    /// Writes one JUnit report for all seeds of a test command, if it was requested.
+    pub(crate) fn write_multi_run_junit(&self, runs: &MultiRunDocument) -> Result<(), FatalError> {
+        match &self.junit {
+            Some(file) => write_report(file, render::multi_run_to_junit(runs)?),
+            None => Ok(()),
         }
     }
 

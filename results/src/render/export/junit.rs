@@ -4,6 +4,7 @@
 //! because neither may appear to pass. Some consumers show only the first failure of a case, so
 //! each case has a single failure that contains all details.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use checker::Verdict;
@@ -12,7 +13,7 @@ use quick_junit::{NonSuccessKind, Report, SerializeError, TestCase, TestCaseStat
 use workloads::checks::test_statuses;
 use workloads::event::TestStatus;
 
-use crate::document::{Evidence, GradeDocument, ItemResult, VerdictDocument};
+use crate::document::{Evidence, GradeDocument, ItemResult, MultiRunDocument, VerdictDocument};
 use crate::quote::escape_control;
 use crate::render::Style;
 use crate::render::terminal::{failure_report, render_evidence};
@@ -25,6 +26,59 @@ const STYLE: Style = Style {
 
 /// Renders a run as a JUnit test suite with one case per check, or per test of a task.
 pub fn run_to_junit(run: &VerdictDocument) -> Result<String, SerializeError> {
+    serialize_suite(run_suite(run))
+}
+
+/// Renders several runs as one JUnit test suite, in which each case has its worst result.
+pub fn multi_run_to_junit(document: &MultiRunDocument) -> Result<String, SerializeError> {
+    let mut worst_cases: BTreeMap<_, TestCase> = BTreeMap::new();
+    for run in &document.runs {
+        for mut case in run_suite(run).test_cases {
+            if let TestCaseStatus::NonSuccess {
+                description: Some(text),
+                ..
+            } = &mut case.status
+            {
+                *text = format!("{}\n\n{}", text.as_str(), run.replay).into();
+            }
+
+            let key = (case.classname.clone(), case.name.clone());
+            if worst_cases
+                .get(&key)
+                .is_none_or(|worst| severity(&case) > severity(worst))
+            {
+                worst_cases.insert(key, case);
+            }
+        }
+    }
+
+    let name = document.runs.first().map_or("command", |run| &run.workload);
+    let mut suite = TestSuite::new(name);
+    suite.set_time(duration(
+        document.runs.iter().map(|run| run.stats.wall_s).sum(),
+    ));
+    suite.add_test_cases(worst_cases.into_values());
+    if document.not_run > 0 {
+        let reason = "Not all seeds were run.";
+        let status = status(Verdict::Unknown, reason, "harness", reason);
+        suite.add_test_case(TestCase::new("complete", status));
+    }
+    serialize_suite(suite)
+}
+
+/// Ranks the results of one case. The highest stands for all runs.
+fn severity(case: &TestCase) -> u8 {
+    match case.status {
+        TestCaseStatus::Skipped { .. } => 0,
+        TestCaseStatus::Success { .. } => 1,
+        TestCaseStatus::NonSuccess { kind, .. } => match kind {
+            NonSuccessKind::Error => 2,
+            NonSuccessKind::Failure => 3,
+        },
+    }
+}
+
+fn run_suite(run: &VerdictDocument) -> TestSuite {
     let mut suite = TestSuite::new(run.workload.as_str());
     suite.set_time(duration(run.stats.wall_s));
     add_properties(&mut suite, run);
@@ -46,7 +100,7 @@ pub fn run_to_junit(run: &VerdictDocument) -> Result<String, SerializeError> {
         let status = status(Verdict::Unknown, reason, "harness", reason);
         suite.add_test_case(TestCase::new("harness", status));
     }
-    serialize_suite(suite)
+    suite
 }
 
 /// Renders a grade as a JUnit test suite with one case per item.
@@ -227,6 +281,16 @@ mod tests {
     #[test]
     fn renders_run() {
         insta::assert_snapshot!(run_to_junit(&fixtures::invalid_verdict()).expect("XML"));
+    }
+
+    #[test]
+    fn seeds_that_were_not_run_are_an_error() {
+        let document = MultiRunDocument::new(Vec::new(), 2);
+        assert!(
+            multi_run_to_junit(&document)
+                .expect("XML")
+                .contains("<error")
+        );
     }
 
     #[test]

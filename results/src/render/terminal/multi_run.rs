@@ -14,7 +14,7 @@ const MAX_DETAIL_CHARS: usize = 90;
 #[must_use]
 pub fn multi_run_report(document: &MultiRunDocument, style: Style) -> String {
     let mut grid = Grid::new(&["#", "failed", "test"]);
-    let mut commands = String::new();
+    let mut rows_by_command: Vec<(&str, String)> = Vec::new();
     for (number, test) in (1..).zip(&document.tests) {
         grid.push(vec![
             format!("{number}").as_str().into(),
@@ -23,7 +23,18 @@ pub fn multi_run_report(document: &MultiRunDocument, style: Style) -> String {
                 .into(),
             describe_failure(test).as_str().into(),
         ]);
-        commands += &footer_line(&format!("Replay {number}:"), &test.replay, style);
+        match rows_by_command
+            .iter_mut()
+            .find(|(command, _)| *command == test.replay)
+        {
+            Some((_, rows)) => *rows += &format!(", {number}"),
+            None => rows_by_command.push((&test.replay, format!("{number}"))),
+        }
+    }
+
+    let mut commands = String::new();
+    for (command, rows) in rows_by_command {
+        commands += &footer_line(&format!("Replay {rows}:"), command, style);
     }
 
     join_sections(vec![
