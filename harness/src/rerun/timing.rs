@@ -1,7 +1,7 @@
-//! Tells a test that assumes a fast machine from one that has a race.
+//! Finds the failing tests that may assume a fast machine.
 //!
 //! The control is the same schedule with shorter stalls. If the test passes there, its failure
-//! needs a thread to be slow, and not only to come second.
+//! may need a thread to be slow. That is no proof, because stalls also reorder the threads.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -99,8 +99,8 @@ fn annotate(check: &mut CheckResult, thresholds: &BTreeMap<String, Threshold>) {
         };
         stalls_ms.insert(site.name.clone(), failing_ms.into());
         let message = format!(
-            "This points to an assumption about timing: the seed fails if a thread can stall for \
-             {failing_ms} ms, and passes with {passing_ms} ms."
+            "The seed fails if a thread can stall for {failing_ms} ms, and passes with \
+             {passing_ms} ms. The test may depend on the speed of threads, or on their order."
         );
         check.extend_summary(index, &message);
     }

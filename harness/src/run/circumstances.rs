@@ -1,7 +1,7 @@
 //! Collects the facts about the machine that a finished run is concluded from.
 
 use checker::Verdict;
-use checker::report::CheckResult;
+use checker::report::{AnomalyKind, CheckResult};
 use engine::EngineOutcome;
 use nix::libc::SIGXFSZ;
 use results::document::{Circumstances, StopReason};
@@ -20,6 +20,8 @@ const FUTURE_CERTIFICATE: &str = "a certificate is not yet valid at the simulate
     date = \"today\" in [options], or pass --option date=today";
 const FILE_TOO_LARGE: &str = "the sandbox limits the length of a file (--disk-limit)";
 const DENIED_CALL: &str = "the sandbox denies some system calls, such as io_uring (--sandbox off)";
+const ONE_CPU: &str = "virtual time runs one thread at a time, on one CPU. If the test needs \
+    parallel threads, try --time real";
 const MAX_DENIALS: usize = 3;
 
 /// A run whose programs have ended, and whose files are still in place.
@@ -75,7 +77,21 @@ impl EndedRun<'_> {
         denials.retain(|denial| !denial.is_routine && !denial.is_reported_in(&lines));
         let mut hints = Vec::from_iter(denials.iter().take(MAX_DENIALS).map(Denial::describe));
         hints.extend(self.clock_hint().map(str::to_owned));
+        if self.may_need_parallelism() {
+            hints.push(ONE_CPU.to_owned());
+        }
         hints
+    }
+
+    /// Returns whether the user's own tests have failed in virtual time, with no other finding.
+    fn may_need_parallelism(&self) -> bool {
+        let checks = &self.outcome.report.checks;
+        let mut anomalies = checks.iter().flat_map(|check| &check.anomalies);
+        self.is_traced()
+            && self.spec.scenario.test_command().is_some()
+            && !self.spec.settings.trust.is_graded()
+            && self.checks_verdict() == Verdict::Invalid
+            && anomalies.all(|anomaly| anomaly.kind == AnomalyKind::WrongExit)
     }
 
     fn denials(&self) -> Vec<Denial> {

@@ -22,7 +22,7 @@ fn go_test_runs_from_any_directory_with_its_flags() {
     env.assert_prints(
         &format!("{TEST} -- go test ./..."),
         1,
-        "FAIL: TestWrong failed in counter_test.go:3: wrong sum. ...",
+        "FAIL: TestWrong failed in counter_test.go:3: wrong sum. ... one thread at a time",
     );
     env.assert_prints(
         &format!("cd log && {TEST} -- go test -run \"Right|'\" ../..."),
@@ -48,6 +48,22 @@ fn replay_compares_the_sources_and_not_the_executables() {
 
     write_go_module(&env, "func TestWrong(t *testing.T) { panic(2) }");
     env.assert_prints("splitbrain replay", 1, "The program changed");
+}
+
+#[test]
+fn table_locates_a_data_race_in_the_project() {
+    let env = require!(TestEnv::with_tools(&["go", "cc"]));
+    write_go_module(
+        &env,
+        "func TestRace(t *testing.T) {
+            n := 0; done := make(chan int); go func() { n++; close(done) }(); n++; <-done
+        }",
+    );
+
+    let rows = env.run_json("test --seed 1 --seeds 2 -- go test -race ./...")["tests"].to_string();
+
+    assert!(rows.contains("counter_test.go:4"), "{rows}");
+    assert!(!rows.contains("testing.go"), "{rows}");
 }
 
 #[test]

@@ -109,7 +109,7 @@ fn failing_tests(runs: &[VerdictDocument]) -> Vec<FailingTest> {
     tests
 }
 
-/// Returns the failures of one run by name. A run that names no test counts under its cause.
+/// Returns the failures of one run by name. A cause that is not a test counts under its kind.
 fn failures_of(run: &VerdictDocument) -> BTreeMap<String, FailingTest> {
     let to_failure = |name: &str, summary: &str| FailingTest {
         name: name.to_owned(),
@@ -131,7 +131,10 @@ fn failures_of(run: &VerdictDocument) -> BTreeMap<String, FailingTest> {
                 .or_insert_with(|| to_failure(&site.name, &anomaly.summary));
         }
     }
-    if failures.is_empty() && run.verdict == Verdict::Invalid {
+    let is_cause_listed = run
+        .primary_anomaly()
+        .is_some_and(|anomaly| anomaly.site.is_some());
+    if !is_cause_listed && run.verdict == Verdict::Invalid {
         failures.insert(
             run.cause().to_owned(),
             to_failure(run.cause(), &run.summary),

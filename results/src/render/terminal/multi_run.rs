@@ -8,7 +8,7 @@ use super::style::Style;
 use super::text::{footer_line, join_sections, verdict_paragraph};
 use crate::document::{FailingTest, MultiRunDocument};
 
-const MAX_DETAIL_CHARS: usize = 90;
+const MAX_DETAIL_CHARS: usize = 120;
 
 /// Renders a row and a replay command for each failing test, followed by the verdict.
 #[must_use]
@@ -48,7 +48,9 @@ fn describe_failure(test: &FailingTest) -> String {
     let name = &test.name;
     let summary = truncate(&test.summary, name.len() + MAX_DETAIL_CHARS);
     match test.needed_stall_ms {
-        Some(stall_ms) => format!("{name} (timing: needs a stall of {stall_ms} ms)"),
+        Some(stall_ms) => {
+            format!("{name} (failed with stalls of {stall_ms} ms, passed with shorter ones)")
+        }
         None if summary.starts_with(name) => summary,
         None => format!("{name}: {summary}"),
     }

@@ -20,6 +20,8 @@ use runners::{Format, RUNNERS};
 pub(crate) use summary::{count_passed_tests, find_empty_test_run};
 
 const MAX_TEXT_CHARS: usize = 200;
+/// The error of a test with a data race. Go reports it at a line of its own `testing.go`.
+const GO_RACE_ERROR: &str = "race detected during execution of test";
 
 /// Parses a [`vtime::EventKind::TestRecord`].
 pub(crate) fn parse_test_record(record: &str) -> Option<TestResult> {
@@ -184,12 +186,13 @@ fn combine(sections: Vec<TestResult>) -> Vec<TestResult> {
 
     // A test of Go fails along with its subtests.
     tests.retain(|test| !failed_parents.contains(&test.name));
-    for test in tests
-        .iter_mut()
-        .filter(|test| test.status != TestStatus::Failed)
-    {
-        test.location = None;
-        test.error = None;
+    for test in &mut tests {
+        if test.status != TestStatus::Failed {
+            test.location = None;
+            test.error = None;
+        } else if test.error.as_deref() == Some(GO_RACE_ERROR) {
+            test.location = None;
+        }
     }
     tests
 }
