@@ -53,7 +53,7 @@ class Coin(unittest.TestCase):
     def test_right(self): pass",
     );
 
-    let command = format!("{TEST} --seeds 6 --junit runs/junit.xml -- python3 -m unittest");
+    let command = format!("{TEST} --seeds 6 -j2 --junit runs/junit.xml -- python3 -m unittest");
     let report = env.stdout(&format!("{command}; test $? = 1"));
 
     assert_eq!(report.matches("splitbrain replay").count(), 2, "{report}");

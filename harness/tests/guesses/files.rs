@@ -45,7 +45,7 @@ fn awkward_names_pass_through_every_command() {
         &format!("{TEST_ECHO} --bin ."),
         "test --seed 1 -- python3 -c 'import store'",
         "replay runs/echo/*-1",
-        "grade ../../suite.toml --bin .",
+        "grade ../../suite.toml --bin . -j1",
     ] {
         env.assert_succeeds(&format!("cd class/ada && splitbrain {command}"));
     }

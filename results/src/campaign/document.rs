@@ -161,7 +161,12 @@ fn incomplete_reason(
     } else if cells.iter().any(|cell| cell.lacks_faults) {
         Some("No run enabled the requested faults. Use more seeds, or swarm = false.".to_owned())
     } else if has_undecided_control || cells.iter().any(lacks_runs) {
-        Some("Some runs are missing.".to_owned())
+        let reason = if cells.iter().any(|cell| cell.invalid > 0) {
+            "Not all planned runs were done, which is expected with --fail-fast."
+        } else {
+            "Some runs are missing."
+        };
+        Some(reason.to_owned())
     } else {
         None
     }

@@ -65,6 +65,14 @@ fn verdict(records: &Records) -> Verdict {
 }
 
 #[test]
+fn only_a_failure_can_explain_missing_runs() {
+    for (runs, reason) in [("vi--", "--fail-fast"), ("vv--", "missing")] {
+        let campaign = CampaignDocument::from_records(&sample_records([runs, "iiii", "vvvv"]));
+        assert!(campaign.summary.contains(reason), "{}", campaign.summary);
+    }
+}
+
+#[test]
 fn misbehaving_control_makes_verdict_unknown() {
     for (runs, expected) in [
         (["vvvv", "vviv", "vvvv"], Valid),

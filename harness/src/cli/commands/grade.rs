@@ -82,8 +82,8 @@ pub(crate) struct GradeArgs {
     #[arg(long, value_name = "DIR", conflicts_with_all = ["bin", "dir"])]
     pub(crate) all: Option<PathBuf>,
 
-    /// With --all: number of submissions to grade in parallel [default: one per CPU]
-    #[arg(short, long, value_name = "N", requires = "all")]
+    /// Maximum number of submissions to grade in parallel [default: one per CPU]
+    #[arg(short, long, value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=64))]
     pub(crate) jobs: Option<u16>,
 

@@ -52,10 +52,15 @@ pub(crate) struct TestArgs {
     pub(crate) run: RunFlags,
 
     /// Run up to N times with different seeds, stopping at the first run that does not pass. A
-    /// test command runs with all seeds, on all CPUs. The JSON output includes every run.
+    /// test command runs with all seeds, in parallel. The JSON output includes every run.
     #[arg(long, alias = "test-count", value_name = "N", default_value_t = 1)]
     #[arg(value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) seeds: u32,
+
+    /// Number of parallel runs of a test command or of --crash-points [default: one per CPU]
+    #[arg(short, long, value_name = "N")]
+    #[arg(value_parser = clap::value_parser!(u16).range(1..=64))]
+    jobs: Option<u16>,
 
     /// Rerun the seed once per sync, and cut the power to all nodes during that sync (virtual time
     /// only). With N, test at most N syncs, spread evenly.
@@ -131,6 +136,12 @@ fn run_seeds(
         options.power_at_sync = Some(0);
     }
 
+    let uses_workers = scenario.test_command().is_some() || args.crash_points.is_some();
+    if !uses_workers && args.jobs.is_some_and(|jobs| jobs > 1) {
+        let reason = "these seeds run one at a time. For parallel runs, use `splitbrain campaign`";
+        return Err(FatalError::ignored_flag("--jobs", reason));
+    }
+
     args.run.validate(scenario, &options)?;
     let program = crate::cli::program::prepare(program, &scenario.name, settings)?;
     let first_seed = args.program.seed.unwrap_or_else(random_seed);
@@ -140,7 +151,12 @@ fn run_seeds(
         _ => None,
     };
 
-    let mut executor = Executor::new(args.program.limits.to_run_limits(), None, *output, settings)?;
+    let mut executor = Executor::new(
+        args.program.limits.to_run_limits(),
+        args.jobs,
+        *output,
+        settings,
+    )?;
     let requests = (0..args.seeds).map(|number| RunRequest {
         program: program.clone(),
         seed: first_seed.nth(u64::from(number)),
