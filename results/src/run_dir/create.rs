@@ -15,6 +15,11 @@ use super::{
 /// Name of the symlink to the most recent run. It is a sibling of the workload directories.
 pub const LATEST_LINK: &str = "latest";
 
+/// Name of the file that keeps a store out of Git.
+pub const IGNORE_FILE: &str = ".gitignore";
+/// The contents of [`IGNORE_FILE`], which tell it from a file of the user.
+pub const IGNORE_TEXT: &str = "# Created by Splitbrain.\n*\n";
+
 /// Names of all files and directories that a run can create in its directory.
 ///
 /// `remove_previous_run` removes them in this order. The verdict comes first, so that a kill cannot
@@ -35,13 +40,15 @@ pub(crate) const RUN_FILES: &[&str] = &[
     PLAN_FILE,
 ];
 
-/// Creates `<root>/<workload>/<time>-<seed>`, with a numeric suffix if that exists.
-pub(super) fn create_unique_dir(
+/// Creates `<root>/<workload>/<time>-<seed>`, with a numeric suffix if that exists. If this
+/// creates `root` too, Git ignores it.
+pub fn create_unique_dir(
     root: &Path,
     workload: &str,
     now: &jiff::Zoned,
     seed: &str,
 ) -> Result<PathBuf, RunDirError> {
+    let is_new_store = fs::create_dir(root).is_ok();
     let parent = root.join(sanitize_file_name(workload));
     fs::create_dir_all(&parent).map_err(RunDirError::create(&parent))?;
 
@@ -55,7 +62,7 @@ pub(super) fn create_unique_dir(
     let mut suffix = 1;
     loop {
         match fs::create_dir(&path) {
-            Ok(()) => return Ok(path),
+            Ok(()) => break,
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
                 suffix += 1;
                 path = parent.join(format!("{name}-{suffix}"));
@@ -63,6 +70,14 @@ pub(super) fn create_unique_dir(
             Err(source) => return Err(RunDirError::Create { path, source }),
         }
     }
+
+    if is_new_store {
+        // A parallel run would take a partial or temporary file in `root` for one of the project.
+        let draft = path.join(IGNORE_FILE);
+        fs::write(&draft, IGNORE_TEXT).map_err(RunDirError::write(&draft))?;
+        fs::rename(&draft, root.join(IGNORE_FILE)).map_err(RunDirError::write(&draft))?;
+    }
+    Ok(path)
 }
 
 /// Atomically points the symlink `<root>/latest` to `path`. Errors are ignored, because the file

@@ -33,8 +33,8 @@ use serde::{Deserialize, Serialize};
 use workloads::event::RUN_FORMAT;
 
 use crate::document::{BlameDocument, EnvironmentDocument, Evidence, VerdictDocument};
-pub use create::LATEST_LINK;
 pub(crate) use create::RUN_FILES;
+pub use create::{IGNORE_FILE, IGNORE_TEXT, LATEST_LINK, create_unique_dir};
 pub use error::RunDirError;
 pub use events::{EventReader, EventWriter, RecordingSummary};
 pub use files::{
@@ -123,7 +123,7 @@ impl RunDir {
         now: &jiff::Zoned,
         seed: &str,
     ) -> Result<Self, RunDirError> {
-        let path = create::create_unique_dir(root, workload, now, seed)?;
+        let path = create_unique_dir(root, workload, now, seed)?;
         create::update_latest_link(root, &path);
         Ok(Self {
             _lock: Some(DirLock::acquire(&path)?),

@@ -14,9 +14,12 @@ use std::path::{Path, PathBuf};
 
 use results::campaign::{CampaignDir, MANIFEST_FILE};
 use results::outcome::{CLASS_FILE, GRADE_FILE, SUBMISSIONS_DIR};
-use results::run_dir::{ENVIRONMENT_FILE, LATEST_LINK, PLAN_FILE, REPORT_FILE, read_schema};
+use results::run_dir::{
+    ENVIRONMENT_FILE, IGNORE_FILE, IGNORE_TEXT, LATEST_LINK, PLAN_FILE, REPORT_FILE, read_schema,
+};
 use sandbox::lookup;
 
+use super::file_head::read_head;
 pub(crate) use names::{classify_by_entry, classify_by_path};
 
 /// Default directory of the run store. A project may have files of its own there too.
@@ -131,7 +134,7 @@ fn classify_within(path: &Path, is_dir: bool, max_depth: usize) -> FileClass {
         return classify_contents(path, &entries, max_depth);
     }
 
-    if is_latest_link(path) {
+    if is_latest_link(path) || is_ignore_file(path) {
         return FileClass::Result;
     }
     names::input_class(path)
@@ -171,7 +174,10 @@ fn has_result_document(dir: &Path, entries: &[(OsString, DirEntry)]) -> bool {
 /// Returns whether there are results among `entries`, and nothing but empty directories besides.
 fn has_only_results(entries: &[(OsString, DirEntry)], max_depth: usize) -> bool {
     let is_file = |entry: &DirEntry| entry.file_type().is_ok_and(|kind| kind.is_file());
-    if max_depth == 0 || entries.iter().any(|(_, entry)| is_file(entry)) {
+    let has_other_file = entries
+        .iter()
+        .any(|(name, entry)| name != IGNORE_FILE && is_file(entry));
+    if max_depth == 0 || has_other_file {
         return false;
     }
 
@@ -193,4 +199,12 @@ fn is_latest_link(path: &Path) -> bool {
     // While it is replaced, the link has a temporary name.
     let is_named = path.ends_with(LATEST_LINK) || path.file_stem() == Some(".latest".as_ref());
     is_named && lookup::read_link(path).is_some_and(|target| target.iter().any(names::is_dated))
+}
+
+/// Returns whether `path` is the file with which Splitbrain keeps a store out of Git.
+fn is_ignore_file(path: &Path) -> bool {
+    path.ends_with(IGNORE_FILE)
+        && !lookup::is_symlink(path)
+        && read_head(path, IGNORE_TEXT.len() as u64 + 1)
+            .is_some_and(|head| head == IGNORE_TEXT.as_bytes())
 }

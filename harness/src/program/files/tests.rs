@@ -31,6 +31,7 @@ fn contents_decide_the_class_of_a_directory() {
             Result,
         ),
         ("runs", "runs/latest runs/__init__.py", Input),
+        ("runs", "runs/latest runs/.gitignore", Input),
         ("runs", "runs/test_runs.py", Input),
         ("runs", "runs/train/20261121T031745-model/a", Input),
         ("data", "data/train/20261121T031745-1/a", Input),
@@ -69,4 +70,19 @@ fn package_named_runs_stays_visible_without_its_results() {
     hidden.retain(|path| path.exists());
 
     assert_eq!(hidden, [root.path().join("runs/echo")]);
+}
+
+#[test]
+fn git_ignores_only_a_store_that_splitbrain_has_created() {
+    for (paths, is_ignored, class) in [
+        ("main.py", true, FileClass::Result),
+        ("runs/main.py", false, FileClass::Input),
+    ] {
+        let root = create(paths);
+        let store = root.path().join("runs");
+        results::RunDir::create(&store, "echo", &jiff::Zoned::default(), "1").unwrap();
+
+        assert_eq!(store.join(IGNORE_FILE).exists(), is_ignored);
+        assert_eq!(classify(&store, true), class);
+    }
 }

@@ -9,7 +9,7 @@ use engine::plan::Plan;
 use nix::unistd::{AccessFlags, access};
 use results::document::TimeMode;
 use results::outcome::CommandOutcome;
-use results::run_dir::remove_tree;
+use results::run_dir::{create_unique_dir, remove_tree};
 use results::{RunDir, VerdictDocument};
 
 use super::{NearbySchedules, ReplayContext, RetestOutcome, replay_verdict};
@@ -57,7 +57,7 @@ impl Replayer<'_> {
         recorded.verify_journal()?;
         let dir = match &self.out {
             Some(out) => out.clone(),
-            None => create_replay_dir(recorded.directory.path().parent(), &recorded.plan),
+            None => create_replay_dir(recorded.directory.path().parent(), &recorded.plan)?,
         };
         let mut verdict = self.record(recorded.plan.clone(), &dir, "replay")?;
         if let Some(reason) = incomparable_reason(recorded, &verdict) {
@@ -105,10 +105,10 @@ impl Replayer<'_> {
         mut self,
         plan: &Plan,
     ) -> Result<(VerdictDocument, NearbySchedules), FatalError> {
-        let dir = self
-            .out
-            .clone()
-            .unwrap_or_else(|| create_replay_dir(None, plan));
+        let dir = match &self.out {
+            Some(out) => out.clone(),
+            None => create_replay_dir(None, plan)?,
+        };
         let mut verdict = self.record(plan.clone(), &dir, "replay")?;
         let nearby = self.try_nearby(plan, &dir, &mut verdict)?;
         self.finish(&verdict, verdict.verdict != Verdict::Valid)?;
@@ -209,19 +209,15 @@ fn incomparable_reason(recorded: &RecordedRun, replayed: &VerdictDocument) -> Op
 }
 
 /// Creates an empty directory, named after the time and the seed, in `parent` if that is writable
-/// and otherwise in the store. It does not become the latest run. If creating it fails, the run
-/// that writes to the returned path reports that.
-fn create_replay_dir(parent: Option<&Path>, plan: &Plan) -> PathBuf {
-    let store = Path::new(DEFAULT_STORE_DIR).join("replay");
+/// and otherwise in the store. It does not become the latest run.
+fn create_replay_dir(parent: Option<&Path>, plan: &Plan) -> Result<PathBuf, FatalError> {
+    let store = Path::new(DEFAULT_STORE_DIR);
+    let seed = results::seed::display(&plan.seed);
     let parent = match parent {
         Some(dir) if access(&dir.join("."), AccessFlags::W_OK).is_ok() => dir,
-        _ => &store,
+        _ => return Ok(create_unique_dir(store, "replay", &now(), &seed)?),
     };
-    let name = format!(
-        "{}-{}",
-        now().strftime("%Y%m%dT%H%M%S"),
-        results::seed::display(&plan.seed)
-    );
+    let name = format!("{}-{seed}", now().strftime("%Y%m%dT%H%M%S"));
 
     let mut dir = parent.join(&name);
     for suffix in 2.. {
@@ -233,7 +229,7 @@ fn create_replay_dir(parent: Option<&Path>, plan: &Plan) -> PathBuf {
             _ => break,
         }
     }
-    dir
+    Ok(dir)
 }
 
 /// Replaces the run at `to` with that at `from`, and returns its updated verdict.
