@@ -4,7 +4,7 @@ use results::document::StopReason;
 use results::quote::escape_and_truncate_end;
 use workloads::event::{ResourceLimit, is_compiler_error};
 
-use super::build::{CommandError, CommandFailure, find_excuse};
+use super::build::{CommandError, CommandFailure, find_excuse, significant_lines};
 use super::error::{PrepareError, PrepareErrorKind};
 
 /// Number of lines of compiler output that an error keeps.
@@ -55,16 +55,6 @@ pub(super) fn classify_failure(error: &CommandError, output: &str, limit_s: u32)
         output: first_lines,
         ..PrepareError::new(kind, message)
     }
-}
-
-/// Returns the lines of a build's output, except blank ones and progress messages.
-fn significant_lines(output: &str) -> impl Iterator<Item = &str> {
-    output.lines().filter(|line| {
-        !line.trim().is_empty()
-            && !line.starts_with('#')
-            && !line.starts_with("npm notice")
-            && !line.starts_with("go: downloading")
-    })
 }
 
 /// Returns the first line that is marked as an error, or else the first significant one.

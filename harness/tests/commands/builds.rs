@@ -108,3 +108,32 @@ fn cargo_test_builds_once_with_the_downloaded_crates() {
         .stdout("for log in runs/command/*/nodes/*.build.stderr.log; do cksum < $log; done | uniq");
     assert_eq!(builds.lines().count(), 1);
 }
+
+#[test]
+fn failed_download_is_the_cause_for_every_program_that_needs_it() {
+    let env = require!(TestEnv::with_tools(&["go"]));
+    for dir in ["class/amy/echo", "class/amy/unique-ids"] {
+        env.write(
+            &format!("{dir}/go.mod"),
+            "module app\ngo 1.19\nrequire example.com/absent v1.0.0\n",
+        );
+        env.write(
+            &format!("{dir}/main.go"),
+            "package main\nimport _ \"example.com/absent\"\nfunc main() {}\n",
+        );
+    }
+
+    env.assert_prints(
+        "GOPROXY=http://127.0.0.1:1 splitbrain grade gossip-glomers --item 1 --item 2 \
+         --all class --env GOPROXY --out graded",
+        3,
+        "could not be downloaded: ... connection refused ... with --env.",
+    );
+
+    let class = env.run_shell("cat graded/class.json").json();
+    for index in 0..2 {
+        let note = class["submissions"][0]["grade"]["items"][index]["note"].to_string();
+        assert!(note.contains("connection refused"), "{note}");
+        assert!(!note.contains("--build-network"), "{note}");
+    }
+}

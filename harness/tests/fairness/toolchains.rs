@@ -86,5 +86,5 @@ fn editable_install_is_readable_unless_it_is_the_course() {
     env.write("class/eve/node.py", "import solution");
 
     let notes = assert_scores(&env, GRADE, &[Some(10), None]);
-    assert!(notes.contains("--sandbox-read"), "{notes}");
+    assert!(notes.contains("requirements.txt"), "{notes}");
 }

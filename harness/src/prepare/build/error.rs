@@ -11,8 +11,8 @@ pub(crate) struct CommandError {
     pub(crate) failure: CommandFailure,
     /// The last lines of stdout and of stderr.
     pub(crate) output: Vec<String>,
-    /// Whether the command was a build without a network.
-    pub(crate) was_offline: bool,
+    /// Whether `--build-network` would let the build download its own packages.
+    pub(crate) lacked_network: bool,
     /// The last lines of the download before the build, if that failed too.
     pub(crate) download_output: Option<Vec<String>>,
 }
@@ -22,10 +22,27 @@ impl CommandError {
         Self {
             failure,
             output,
-            was_offline: false,
+            lacked_network: false,
             download_output: None,
         }
     }
+
+    /// Returns the [`significant_lines`] of the output.
+    pub(super) fn messages(&self) -> Vec<String> {
+        significant_lines(&self.output.join("\n"))
+            .map(str::to_owned)
+            .collect()
+    }
+}
+
+/// Returns the lines of a build's output, except blank ones and progress messages.
+pub(crate) fn significant_lines(output: &str) -> impl Iterator<Item = &str> {
+    output.lines().filter(|line| {
+        !line.trim().is_empty()
+            && !line.starts_with('#')
+            && !line.starts_with("npm notice")
+            && !line.starts_with("go: downloading")
+    })
 }
 
 impl From<io::Error> for CommandError {

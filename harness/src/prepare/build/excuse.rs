@@ -1,22 +1,27 @@
 //! Recognizes the failures of a build that the machine may have caused.
 
+use results::quote::escape_and_truncate_middle;
 use workloads::event::BuildFailure;
 
 use super::error::{CommandError, CommandFailure};
 use crate::program::diagnose::{Lack, is_kill};
 
+/// Maximum length of the quoted output of a download. It leaves room for the advice.
+const MAX_CAUSE_CHARS: usize = 220;
+
 /// Returns a description of a failed build if the machine may be the cause. The build controls its
 /// `output`, so this is never certain.
 pub(crate) fn find_excuse(error: &CommandError, output: &str) -> Option<String> {
     if let Some(download) = &error.download_output {
-        let advice = if error.was_offline {
+        let advice = if error.lacked_network {
             " If the build needs the network, pass --build-network."
         } else {
             ""
         };
+        let cause = escape_and_truncate_middle(&download.join(" "), MAX_CAUSE_CHARS);
         return Some(format!(
-            "the dependencies could not be downloaded.{advice} {}",
-            download.join(" ")
+            "the dependencies could not be downloaded: {cause}. If you use a proxy or a mirror, \
+             pass its variables with --env.{advice}"
         ));
     }
 
@@ -29,7 +34,7 @@ pub(crate) fn find_excuse(error: &CommandError, output: &str) -> Option<String> 
     }
 
     if let Some(line) = Lack::Network.find_in(output) {
-        return Some(if error.was_offline {
+        return Some(if error.lacked_network {
             format!("the build has no network. To allow it, pass --build-network. {line}")
         } else {
             format!("the build could not download a dependency: {line}")

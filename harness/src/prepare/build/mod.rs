@@ -25,7 +25,7 @@ pub(crate) use cache::{CacheEntry, private_cache};
 pub(crate) use command::{BuildCommand, shell_program, wall_limit_of_command};
 use download::PendingBuild;
 pub(crate) use download::{Dependencies, GoCaches, is_go_variable};
-pub(crate) use error::{CommandError, CommandFailure};
+pub(crate) use error::{CommandError, CommandFailure, significant_lines};
 pub(crate) use excuse::find_excuse;
 
 /// The directory of the downloads, next to the copy of the project.
@@ -65,8 +65,9 @@ impl Builder {
         let mut build = PendingBuild::new(&mut command, &downloads_dir);
 
         // With a network, a build downloads its own packages. Go still gains from shared caches.
+        let is_go = matches!(dependencies, Some(Dependencies::Go(_)));
         if let Some(dependencies) = dependencies
-            && (self.is_offline || matches!(dependencies, Dependencies::Go(_)))
+            && (self.is_offline || is_go)
         {
             build.provide_within_limit(dependencies, &self.root).await?;
         }
@@ -85,11 +86,12 @@ impl Builder {
                 return Err(download_error);
             }
             // A malformed manifest stops both steps with the same error.
-            if download_error.output.first() != error.output.first() {
-                error.download_output = Some(download_error.output);
+            let messages = download_error.messages();
+            if messages.first() != error.messages().first() {
+                error.download_output = Some(messages);
             }
         }
-        error.was_offline = self.is_offline;
+        error.lacked_network = self.is_offline && !is_go;
         Err(error)
     }
 

@@ -55,8 +55,8 @@ pub(crate) fn from_untraced_exit(
 pub(crate) fn from_missing_library(status: ExitStatus, stderr: &[String]) -> Option<StopReason> {
     let error = find_fatal_lack(Lack::Library, status, stderr)?;
     Some(StopReason::HostOrProgram(format!(
-        "a library is missing: {error}. Install it, or list it in the project's dependencies. If \
-         it is installed, pass its directory to --sandbox-read"
+        "a library is missing: {error}. Install it, or list it in the project's dependencies. For \
+         Python, use requirements.txt or pyproject.toml, because setup.py is not read"
     )))
 }
 

@@ -19,6 +19,8 @@ const RESERVED_WIDTH: usize = 60;
 const MAX_NAME_CHARS: usize = 32;
 /// The maximum length of the note that explains a failure.
 const MAX_NOTE_CHARS: usize = 220;
+/// The maximum length of the reason for a missing grade, which ends with advice.
+const MAX_REASON_CHARS: usize = 500;
 
 /// Renders the report of `grade --all`. If the table is too wide, item IDs are replaced by numbers
 /// or the item columns are omitted.
@@ -118,7 +120,7 @@ fn render_not_graded(class: &ClassDocument, style: Style) -> String {
         );
         let mut text = style.paint(Tone::Warning, &title) + "\n";
         for submission in submissions.iter().take(MAX_LISTED) {
-            let reason = escape_and_truncate_end(&submission.first_failure(), MAX_NOTE_CHARS);
+            let reason = escape_and_truncate_end(&submission.first_failure(), MAX_REASON_CHARS);
             text += &paragraph(&format!("{}: {reason}", submission.name));
         }
         sections.push(text + &paragraph(&format!("What to do: {remedy}")));

@@ -19,8 +19,10 @@ use std::time::Duration;
 use std::{fs, io};
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
+use results::run_dir::{read_json, write_json};
 use results::untrusted::UntrustedDir;
 use sandbox::lookup;
+use workloads::event::{BuildFailure, ExitStatus};
 
 use super::{
     BuildCommand, CommandError, CommandFailure, real_time, shell_program, wall_limit_of_command,
@@ -160,7 +162,14 @@ impl<'a> PendingBuild<'a> {
         let key = blake3::hash(download.key.as_bytes()).to_hex();
         let logs = self.downloads_dir.join(&key[..16]);
         let dir = logs.join("files");
+        let failure_file = logs.join("failure.json");
         if lookup::exists(&dir) {
+            // Another program of the project needs the same packages.
+            if let Ok(output) = read_json(&failure_file) {
+                let failure = CommandFailure::Failed(BuildFailure::Exited(ExitStatus::Unknown));
+                self.download_error
+                    .get_or_insert(CommandError::new(failure, output));
+            }
             return Ok(dir);
         }
 
@@ -190,6 +199,7 @@ impl<'a> PendingBuild<'a> {
         };
 
         if let Err(error) = real_time::run(&command).await {
+            write_json(&failure_file, &error.output).map_err(io::Error::other)?;
             self.download_error.get_or_insert(error);
         }
         Ok(dir)
