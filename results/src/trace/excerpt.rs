@@ -12,7 +12,7 @@ use crate::run_dir::JournalEvent;
 const MAX_DIRECT: usize = 16;
 /// The number of messages that are shown after the first operation.
 const AFTER_FIRST_OP: usize = 4;
-/// Limits on the messages before the last operation, in total and of one type.
+/// Limits on the messages to a node before the last operation, in total and of one type.
 const BEFORE_LAST_OP: usize = 14;
 const MAX_PER_TYPE: usize = 3;
 /// The number of messages before an anomaly that names no operation.
@@ -71,7 +71,7 @@ impl Trace {
     }
 
     /// Returns the IDs of what a node told its peers after the first operation of `anomaly`, and of
-    /// what a node heard before the last one.
+    /// what the nodes of the first and the last operation heard before the latter ended.
     fn context_messages(&self, anomaly: &Anomaly) -> Vec<u64> {
         let requests: Vec<(&Op, usize)> = self
             .ops
@@ -100,8 +100,10 @@ impl Trace {
             })
             .filter(has_key)
             .take(AFTER_FIRST_OP);
-        let arrivals = self.arrivals(self.messages[last].dest, end);
-        let heard = self.select_latest(arrivals.filter(has_key));
+        let mut heard = Vec::new();
+        for node in BTreeSet::from([first, last].map(|index| self.messages[index].dest)) {
+            heard.extend(self.select_latest(self.arrivals(node, end).filter(has_key)));
+        }
 
         let mut ids: Vec<u64> = told.chain(heard).map(|message| message.id).collect();
         for op in &self.ops {

@@ -34,7 +34,7 @@ pub(super) fn render_sequence(trace: &Trace, anomaly: &Anomaly) -> Markup {
 
     html! {
         figure.sequence style={ "--lanes:" (lanes.len()) } {
-            figcaption { "Selected messages around the failure" }
+            figcaption { "Selected messages around the failure. Others between them are omitted." }
             div.parties aria-hidden="true" {
                 @for &lane in &lanes { b { (escape_control(&trace.names[lane])) } }
             }
@@ -84,10 +84,14 @@ fn describe_fates(row: &ExcerptRow<'_>) -> String {
     let mut phrases = Vec::new();
     for fate in row.fates.iter().take(MAX_FATES) {
         let is_late = fate.time_ns.saturating_sub(row.event.time_ns) >= LATE_NS;
-        if fate.event == JournalEvent::Drop {
+        let time = format_seconds(fate.time_ns);
+        // A connection can work for a while before it is reset.
+        if fate.event == JournalEvent::Drop && is_late {
+            phrases.push(format!("dropped at {time}: {}", fate.description));
+        } else if fate.event == JournalEvent::Drop {
             phrases.push(format!("dropped: {}", fate.description));
         } else if is_late || row.fates.len() > 1 {
-            phrases.push(format!("arrived at {}", format_seconds(fate.time_ns)));
+            phrases.push(format!("arrived at {time}"));
         }
     }
     phrases.dedup();
