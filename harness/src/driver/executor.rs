@@ -97,7 +97,7 @@ pub(super) trait NodeBackend {
     fn pause(&mut self, node: usize);
 
     /// Resumes a paused node's process.
-    fn resume(&mut self, node: usize);
+    fn resume(&mut self, node: usize, now_ns: TimeNs);
 
     /// Applies a clock offset and drift to a node, starting at `now_ns`.
     fn skew(&mut self, node: usize, change: ClockSkew, now_ns: TimeNs);
@@ -370,7 +370,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
                     self.backend.set_disk_fault(node, id, fault);
                 }
                 Output::Pause(node) => self.backend.pause(node),
-                Output::Resume(node) => self.backend.resume(node),
+                Output::Resume(node) => self.backend.resume(node, self.now_ns),
                 Output::Skew(node, change) => self.backend.skew(node, change, self.now_ns),
                 Output::Done => self.is_done = true,
             }

@@ -67,6 +67,30 @@ fn faults_apply_to_datagrams() {
 }
 
 #[test]
+fn timeout_during_a_pause_yields_to_data_that_has_arrived() {
+    let env = require!(set_up());
+    let pause = "kind = 'pause'\nnode = 'n1'\nat = 0.1\nfor = 1";
+
+    for (sent_at_s, ready_count) in [(0.2, "1"), (0.8, "1"), (1.5, "0")] {
+        let code = format!(
+            "
+import select as io
+udp = socket(AF_INET, SOCK_DGRAM)
+udp.bind(('', 7001))
+if gethostname() == 'n1':
+    ready = io.select([udp], [], [], 0.5)[0]
+    open('seen', 'w').write(str(len(ready)))
+time.sleep({sent_at_s})
+udp.sendto(b'x', ('n1', 7001))"
+        );
+
+        let verdict = run(&env, &scenario(&code, pause, ready_count), "");
+
+        assert_eq!(verdict["verdict"], "valid", "{sent_at_s}: {verdict:#}");
+    }
+}
+
+#[test]
 fn keepalive_ends_a_connection_during_a_partition() {
     let env = require!(set_up());
     let code = "

@@ -114,7 +114,7 @@ impl World {
         fn keep_ticking(bool);
         fn terminate(usize);
         fn pause(usize);
-        fn resume(usize);
+        fn resume(usize, TimeNs);
         fn run(&mut Vec<Event>) -> Progress;
         fn send(usize, &[u8]) -> bool;
         fn set_awaited(usize, bool);

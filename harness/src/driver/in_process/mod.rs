@@ -251,7 +251,7 @@ impl NodeBackend for Simulation<'_> {
         self.reschedule(node);
     }
 
-    fn resume(&mut self, node: usize) {
+    fn resume(&mut self, node: usize, _now_ns: TimeNs) {
         self.hosts[node].paused = false;
         self.reschedule(node);
     }

@@ -321,7 +321,7 @@ impl NodeBackend for ProcessBackend<'_> {
         self.supervisor.pause(node);
     }
 
-    fn resume(&mut self, node: usize) {
+    fn resume(&mut self, node: usize, _now_ns: TimeNs) {
         self.supervisor.resume(node);
     }
 

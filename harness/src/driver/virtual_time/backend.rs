@@ -411,8 +411,8 @@ impl NodeBackend for VirtualBackend<'_> {
         self.world.pause(node);
     }
 
-    fn resume(&mut self, node: usize) {
-        self.world.resume(node);
+    fn resume(&mut self, node: usize, now_ns: TimeNs) {
+        self.world.resume(node, now_ns);
     }
 
     fn skew(&mut self, node: usize, change: ClockSkew, now_ns: TimeNs) {

@@ -66,9 +66,10 @@ impl World {
         self.nodes[node].paused = true;
     }
 
-    /// Resumes a paused node.
-    pub fn resume(&mut self, node: usize) {
+    /// Resumes a paused node. `at_ns` is the time to which the clock is about to advance.
+    pub fn resume(&mut self, node: usize, at_ns: TimeNs) {
         self.nodes[node].paused = false;
+        self.rearm_overdue_waits(node, at_ns.max(self.now_ns));
     }
 
     /// Skews a node's clocks from `from_ns` onward, including across restarts. If the world or one

@@ -177,7 +177,7 @@ impl World {
         let saved_now_ns = self.now_ns;
         let saved_diagnostics = self.diagnostics.clone();
         for node in 0..self.nodes.len() {
-            self.resume(node);
+            self.resume(node, self.now_ns);
             self.close_stdin(node);
         }
 

@@ -95,6 +95,8 @@ impl World {
                 self.complete_wait(id, -i64::from(libc::ETIMEDOUT));
             }
             WaitReason::Sleep => self.complete_wait(id, 0),
+            // See `rearm_overdue_waits`.
+            WaitReason::Io | WaitReason::Retry if self.nodes[self.node_index(id)].paused => {}
             WaitReason::Io | WaitReason::Retry => {
                 let result = blocked::time_out(self, id);
                 self.complete_wait(id, result);
@@ -105,6 +107,21 @@ impl World {
             }
             WaitReason::Kernel => self.retry_blocked_call(id),
             WaitReason::Child | WaitReason::BufferSpace | WaitReason::Vfork(_) => {}
+        }
+    }
+
+    /// Lets the waits for I/O that expired during a pause time out in a moment. As on Linux, they
+    /// first see what has arrived meanwhile.
+    pub(super) fn rearm_overdue_waits(&mut self, node: usize, resumed_ns: TimeNs) {
+        let timer = Timer {
+            next_ns: resumed_ns + RESOLUTION_NS,
+            interval_ns: 0,
+        };
+        for id in Vec::from_iter(self.polled_threads(node)) {
+            let deadline_ns = self.thread(id).deadline_ns;
+            if deadline_ns.is_some_and(|ns| ns <= resumed_ns) {
+                self.timers.set(TimerKey::Thread(id), timer);
+            }
         }
     }
 

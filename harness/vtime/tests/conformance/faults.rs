@@ -94,7 +94,7 @@ fn timers_keep_running_while_node_is_paused() {
         run_until(world, events, 150 * NS_PER_MS);
         world.pause(0);
         run_until(world, events, 430 * NS_PER_MS);
-        world.resume(0);
+        world.resume(0, 430 * NS_PER_MS);
         run_until(world, events, 610 * NS_PER_MS);
     }));
 
