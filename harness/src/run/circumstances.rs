@@ -77,6 +77,7 @@ impl EndedRun<'_> {
         denials.retain(|denial| !denial.is_routine && !denial.is_reported_in(&lines));
         let mut hints = Vec::from_iter(denials.iter().take(MAX_DENIALS).map(Denial::describe));
         hints.extend(self.clock_hint().map(str::to_owned));
+        hints.extend(self.traffic_hint());
         if self.may_need_parallelism() {
             hints.push(ONE_CPU.to_owned());
         }
@@ -92,6 +93,14 @@ impl EndedRun<'_> {
             && !self.spec.settings.trust.is_graded()
             && self.checks_verdict() == Verdict::Invalid
             && anomalies.all(|anomaly| anomaly.kind == AnomalyKind::WrongExit)
+    }
+
+    /// Points out traffic that is too light for a storm, but can make a run reach its limits.
+    fn traffic_hint(&self) -> Option<String> {
+        let kind = AnomalyKind::ExcessMessages;
+        let mut checks = self.outcome.report.checks.iter();
+        let is_excessive = checks.any(|check| check.stats.contains_key(kind.as_str()));
+        is_excessive.then(|| format!("the nodes send very many messages. {}", kind.hint()))
     }
 
     fn denials(&self) -> Vec<Denial> {

@@ -51,7 +51,7 @@ fn busy_client_makes_time_pass_reproducibly() {
     env.assert_prints(
         &format!("{TEST} --verify -- go test ./..."),
         0,
-        "... Note: test: ran in a busy loop... let the loop sleep",
+        "... Note: test: was constantly busy... let the loop sleep",
     );
 }
 

@@ -91,6 +91,10 @@ fn endless_ping_pong_is_a_warning_not_a_storm() {
     outcome.assert_valid();
     let warning_count = &outcome.check("protocol")["stats"]["needless-messages"];
     assert_eq!(warning_count, 1, "{outcome}");
+
+    let failure = run.flag("--option", "max_msgs_per_op=1").output();
+    let notes = failure.document["warnings"].to_string();
+    assert!(notes.contains("Forward only new values"), "{failure}");
 }
 
 /// A node that leaves behind a FIFO, a symlink to `/dev/zero` and read-only directories.

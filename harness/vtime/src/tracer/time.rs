@@ -143,8 +143,8 @@ impl World {
         let was_notable = *total_ns >= NOTABLE_LOAD_NS;
         *total_ns += cost_ns;
         if !was_notable && *total_ns >= NOTABLE_LOAD_NS {
-            let note = "ran in a busy loop, so its computation took more and more virtual time. \
-                        If it missed a deadline, extend that or let the loop sleep";
+            let note = "was constantly busy, so its computation took more and more virtual time. \
+                        If a polling loop made it miss a deadline, let the loop sleep";
             self.diagnostics
                 .record_note(Some(self.node_index(id)), note);
         }
