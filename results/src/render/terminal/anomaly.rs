@@ -25,6 +25,7 @@ const MAX_FULL_ROWS: usize = 40;
 
 /// Maximum length of a message in a condensed table, in characters.
 const MAX_CONDENSED_CHARS: usize = 88;
+const DROPPED: &str = " DROPPED";
 
 /// Renders the first `MAX_ANOMALIES` anomalies of a check with their evidence. Returns an empty
 /// string if there are none.
@@ -68,10 +69,20 @@ pub(super) fn render_first_anomaly(
     }
     if is_long(&rows) {
         for row in &mut rows {
-            row.message = escape_and_truncate_middle(&row.message, MAX_CONDENSED_CHARS);
+            row.message = condense(&row.message);
         }
     }
     render_section(check, anomaly, &render(&rows), style)
+}
+
+/// Shortens the text of a row. A long one loses the reason for a drop, but not the fact.
+fn condense(message: &str) -> String {
+    match message.rsplit_once(DROPPED) {
+        Some((body, _)) if message.chars().count() > MAX_CONDENSED_CHARS => {
+            escape_and_truncate_middle(&format!("{body}{DROPPED}"), MAX_CONDENSED_CHARS)
+        }
+        _ => escape_and_truncate_middle(message, MAX_CONDENSED_CHARS),
+    }
 }
 
 /// Renders an anomaly's title, summary, steps and table. Returns an empty string if they add
@@ -294,7 +305,7 @@ fn message_row(message: &EvidenceMessage) -> Option<Row> {
         && let Some(drop) = first_drop
     {
         let reason = drop.note.as_deref().unwrap_or("lost");
-        text += &format!(" DROPPED: {reason}");
+        text += &format!("{DROPPED}: {reason}");
         tone = Tone::Warning;
     } else if deliveries > 1 {
         text += " DUPLICATED";
@@ -335,5 +346,13 @@ mod tests {
           First step.
           Second step.
         ");
+    }
+
+    #[test]
+    fn condensed_row_still_shows_a_drop() {
+        for length in 0..2 * MAX_CONDENSED_CHARS {
+            let row = format!("{} DROPPED: the link n1 > n0 is cut", "x".repeat(length));
+            assert!(condense(&row).contains(DROPPED), "{row}");
+        }
     }
 }
