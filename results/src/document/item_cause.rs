@@ -65,7 +65,8 @@ impl ItemCause {
             }
             Self::MachineOrProgram => {
                 "Install what is missing or raise the limit, and run the same command again. \
-                 If the machine is fine, the submission is at fault."
+                 `--overrides FILE` can replace a build. If the machine is fine, the submission is \
+                 at fault."
             }
             Self::ResourceLimit => {
                 "If that use is reasonable, raise `--memory-limit` or `--disk-limit`."
