@@ -122,7 +122,7 @@ impl Trace {
             .take_while(move |event| event.event != JournalEvent::Send || event.subject != end)
             .filter(|event| matches!(event.event, JournalEvent::Deliver | JournalEvent::Drop))
             .map(|event| &self.messages[event.subject])
-            .filter(move |message| message.dest == node)
+            .filter(move |message| message.dest == node && message.kind != "init")
     }
 
     /// Returns the last few `arrivals` of each type, so that reads and acknowledgments do not
