@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use checker::Verdict;
-use results::Exit;
 use results::campaign::RunRecord;
 use results::outcome::CommandOutcome;
 use results::run_dir::remove_tree;
+use results::{Exit, VerdictDocument};
 use serde::{Deserialize, Serialize};
 use workloads::campaign::{Profile, Timing};
 use workloads::{RunOptions, Scenario, resolve_scenario};
@@ -83,15 +83,29 @@ fn run_baseline(
     executor: &mut Executor,
 ) -> Result<Measurement, FatalError> {
     let dir = dir.join(&task.record.id);
-    remove_tree(&dir)?;
     let request = task.to_request(RunLocation::Unabridged(dir.clone()));
-    let (run, profile) = executor
-        .block_on(async |stop, settings| run::profile(&request, stop, settings).await)
-        .map_err(|error| FatalError::new(Exit::Internal, error.to_string()))?;
-    executor.check_signal()?;
-
+    let mut measure = |watches_events| -> Result<_, FatalError> {
+        remove_tree(&dir)?;
+        let measured = executor
+            .block_on(async |stop, settings| {
+                run::profile(&request, watches_events, stop, settings).await
+            })
+            .map_err(|error| FatalError::new(Exit::Internal, error.to_string()))?;
+        executor.check_signal()?;
+        Ok(measured)
+    };
     // Some rules have nothing to examine until there are faults.
-    if !must_pass || run.verdict == Verdict::Valid || run.is_untested() {
+    let is_usable =
+        |run: &VerdictDocument| !must_pass || run.verdict == Verdict::Valid || run.is_untested();
+
+    let (mut run, mut profile) = measure(true)?;
+    // Most runs simulate no disks, so their tests can end much sooner.
+    if is_usable(&run) && request.to_plan()?.layout.is_driven_by_tests() {
+        let (fast_run, fast_profile) = measure(false)?;
+        run = fast_run;
+        profile.fast_work_s = Some(fast_profile.work_s);
+    }
+    if is_usable(&run) {
         remove_tree(&dir)?;
         return Ok(Measurement::Profile(profile));
     }

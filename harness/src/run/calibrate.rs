@@ -104,14 +104,18 @@ pub async fn calibrate(
     Ok(None)
 }
 
-/// Executes a run in virtual time, and also returns the profile of its programs.
+/// Executes a run in virtual time, and also returns the profile of its programs. To watch
+/// events, a run simulates disks, so that its syncs take time.
 pub(crate) async fn profile(
     request: &RunRequest,
+    watches_events: bool,
     stop: &mut Cancellation,
     settings: &Settings,
 ) -> Result<(VerdictDocument, Profile), CalibrationError> {
     let mut plan = request.to_plan()?;
-    plan.watch_events();
+    if watches_events {
+        plan.watch_events();
+    }
 
     let mut probes = Probes::default();
     let mut has_named_leader = false;
@@ -146,6 +150,7 @@ pub(crate) async fn profile(
         } else {
             work_ns as f64 / 1e9
         },
+        fast_work_s: None,
         packets: milestones.packets.try_into().unwrap_or(u32::MAX),
         writes_files: has_data(&node_dir),
         event_counts: milestones.event_counts,

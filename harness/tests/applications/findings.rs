@@ -143,3 +143,30 @@ fn table_sets_apart_an_error_during_an_outage() {
         "| server | partition | not tried | **error 1/1** [1] | not tried |",
     );
 }
+
+#[test]
+fn faults_fall_within_work_that_mostly_syncs() {
+    let env = require!(TestEnv::with_exact_replay());
+    env.write(
+        "app.py",
+        "import os, time
+with open('data', 'wb', 0) as file:
+    for _ in range(200):
+        file.write(b'x'); os.fsync(file); time.sleep(0.0001)",
+    );
+    env.write(
+        "app.toml",
+        "scenario.name = 'app'
+        process = [
+            { name = 'server', command = ['sleep', '9999'] },
+            { name = 'client', phase = 'test', command = ['python3', 'app.py'] },
+        ]",
+    );
+    env.write(
+        "campaign.toml",
+        "campaign = { name = 'syncs', seeds = 3, vary = true }
+        run = [{ workload = 'app.toml', nemesis = ['pause'] }]",
+    );
+
+    assert_eq!(run_campaign(&env)["summary"], "0 of 3 runs failed.");
+}

@@ -6,6 +6,9 @@ use std::fmt;
 use checker::formatting::{format_truncated_list, pluralize};
 use serde::{Deserialize, Serialize};
 
+use super::calibration::round;
+use crate::fault::Fault;
+
 /// The work that the longest outage may cause. This takes a few seconds of CPU time.
 const OUTAGE_TIME_SLICES: f64 = 30_000.0;
 
@@ -18,8 +21,10 @@ const MAX_LISTED_TIMEOUTS: usize = 6;
 /// a campaign plan the same runs.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Profile {
-    /// The time that the tests or the workload took, in seconds.
+    /// The time that the tests or the workload took with simulated disks, in seconds.
     pub work_s: f64,
+    /// The same time in a run whose syncs are instant, if that was measured.
+    pub fast_work_s: Option<f64>,
     /// The number of packets during the tests.
     pub packets: u32,
     /// Whether the first node has left data in its directory.
@@ -35,6 +40,15 @@ pub struct Profile {
 }
 
 impl Profile {
+    /// Returns the time that the work takes in a run that plans `fault`.
+    pub(super) fn work_s_with(&self, fault: Fault) -> f64 {
+        if fault == Fault::Power || fault.is_disk_fault() {
+            self.work_s
+        } else {
+            self.fast_work_s.unwrap_or(self.work_s)
+        }
+    }
+
     /// Returns the longest outage that is worth its CPU time.
     pub(super) fn max_outage_s(&self) -> f64 {
         let (lowest_s, highest_s) = MAX_OUTAGE_S;
@@ -46,7 +60,8 @@ impl Profile {
 
 impl fmt::Display for Profile {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} s of work, ", super::calibration::round(self.work_s))?;
+        let work_s = self.fast_work_s.unwrap_or(self.work_s);
+        write!(f, "{} s of work, ", round(work_s))?;
         write!(f, "{} of event", pluralize(self.event_counts.len(), "kind"))?;
         if !self.timeouts_s.is_empty() {
             let timeouts = self.timeouts_s.iter().map(|seconds| format!("{seconds} s"));
