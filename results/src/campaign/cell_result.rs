@@ -66,7 +66,7 @@ impl CellResult {
         let runs: Vec<&RunRecord> = records.cell_runs(cell_index).collect();
 
         let mut counted = runs.clone();
-        if has_enough_coverage(&cell, &runs) {
+        if has_enough_coverage(&cell, &runs) && !have_most_injections_missed(&runs) {
             counted.retain(|run| !run.untested);
         }
         let count = |verdict| counted.iter().filter(|run| run.verdict == verdict).count();
@@ -222,6 +222,14 @@ fn has_enough_coverage(cell: &Cell, runs: &[&RunRecord]) -> bool {
         }
     }
     10 * decided >= relevant.max(1)
+}
+
+/// Returns whether most runs for the table of roles and faults tested too little. Their faults
+/// are aimed at the measured work, so they should seldom miss it.
+fn have_most_injections_missed(runs: &[&RunRecord]) -> bool {
+    let injected = runs.iter().filter(|run| run.injection.is_some());
+    let missed = injected.clone().filter(|run| run.untested).count();
+    2 * missed > injected.count()
 }
 
 fn tried_pairs(runs: &[&RunRecord]) -> BTreeSet<String> {

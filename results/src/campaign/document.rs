@@ -71,7 +71,7 @@ impl CampaignDocument {
         let controls = control_results(&control_cells);
 
         let mut verdict = Verdict::merge(cells.iter().map(|cell| cell.verdict));
-        let mut summary = describe_run_counts(&cells);
+        let mut summary = describe_run_counts(records, &cells);
         if let Some(reason) = incomplete_reason(records, &cells, &controls) {
             verdict = verdict.max(Verdict::Unknown);
             summary += &format!(" {reason}");
@@ -101,16 +101,26 @@ impl CampaignDocument {
     }
 }
 
-/// Returns a sentence with the number of failed and inconclusive runs.
-fn describe_run_counts(cells: &[CellResult]) -> String {
+/// Returns a sentence with the number of failed, inconclusive and untested runs.
+fn describe_run_counts(records: &Records, cells: &[CellResult]) -> String {
     let runs: usize = cells.iter().map(|cell| cell.runs).sum();
     let failed: usize = cells.iter().map(|cell| cell.invalid).sum();
-    let unknown: usize = cells.iter().map(|cell| cell.unknown).sum();
-    if unknown == 0 {
-        format!("{failed} of {runs} runs failed.")
-    } else {
-        format!("{failed} of {runs} runs failed, {unknown} inconclusive.")
+    let undecided: usize = cells.iter().map(|cell| cell.unknown + cell.untested).sum();
+    let mut untested = 0;
+    for (index, cell) in records.manifest.cells.iter().enumerate() {
+        if cell.control.is_none() {
+            untested += records.cell_runs(index).filter(|run| run.untested).count();
+        }
     }
+
+    let mut text = format!("{failed} of {runs} runs failed");
+    if undecided > untested {
+        text += &format!(", {} inconclusive", undecided - untested);
+    }
+    if untested > 0 {
+        text += &format!(", {untested} tested too little");
+    }
+    text + "."
 }
 
 /// Explains why a self-check makes the campaign void.

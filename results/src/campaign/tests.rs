@@ -282,6 +282,29 @@ fn coverage_is_judged_over_the_runs_with_faults() {
 }
 
 #[test]
+fn campaign_whose_single_faults_mostly_miss_does_not_pass() {
+    for (runs, untested, expected) in [("uvuv", 2, Valid), ("uvuu", 3, Unknown)] {
+        let mut records = sample_records([runs, "iiii", "vvvv"]);
+        for run in records.runs.values_mut() {
+            run.untested = run.verdict == Unknown;
+            run.injection = Some(workloads::campaign::Injection {
+                role: "server".to_owned(),
+                fault: workloads::fault::Fault::Kill,
+                pattern: workloads::campaign::Pattern::Short,
+            });
+        }
+
+        let document = CampaignDocument::from_records(&records);
+
+        assert_eq!(document.verdict, expected);
+        assert_eq!(
+            document.summary,
+            format!("0 of 4 runs failed, {untested} tested too little.")
+        );
+    }
+}
+
+#[test]
 fn untested_runs_excuse_no_failure() {
     let mut records = sample_records(["uiuu", "iiii", "vvvv"]);
     records.manifest.cells[0].max_failure_rate = 0.25;
