@@ -100,7 +100,8 @@ fn annotate(check: &mut CheckResult, thresholds: &BTreeMap<String, Threshold>) {
         stalls_ms.insert(site.name.clone(), failing_ms.into());
         let message = format!(
             "The seed fails if a thread can stall for {failing_ms} ms, and passes with \
-             {passing_ms} ms. The test may depend on the speed of threads, or on their order."
+             {passing_ms} ms. The test may depend on the speed of threads, or on their order. \
+             To avoid long stalls, pass --option max_stall=1ms."
         );
         check.extend_summary(index, &message);
     }

@@ -85,10 +85,12 @@ impl EndedRun<'_> {
     }
 
     /// Returns whether the user's own tests have failed in virtual time, with no other finding.
+    /// Exploration interleaves threads, so the hint would only cast doubt on the races it finds.
     fn may_need_parallelism(&self) -> bool {
         let checks = &self.outcome.report.checks;
         let mut anomalies = checks.iter().flat_map(|check| &check.anomalies);
         self.is_traced()
+            && self.spec.plan.options.explore.is_none()
             && self.spec.scenario.test_command().is_some()
             && !self.spec.settings.trust.is_graded()
             && self.checks_verdict() == Verdict::Invalid
