@@ -94,6 +94,19 @@ impl RecordedRun {
         }
     }
 
+    /// Returns the directory that has the plan's programs, if it is not the current one.
+    pub(crate) fn other_project_dir(&self) -> Option<PathBuf> {
+        let dir = self.project_dir();
+        let mut paths = self
+            .plan
+            .bin
+            .iter()
+            .map(Path::new)
+            .chain(self.plan.dir.as_deref());
+        let is_used = paths.any(|path| path.is_relative() && dir.join(path).exists());
+        (is_used && dir != std::env::current_dir().ok()?).then_some(dir)
+    }
+
     /// Counts the paths of the plan that exist if they are resolved in `dir`.
     fn count_existing_paths(&self, dir: &Path) -> usize {
         let exists = |path: &Path| {

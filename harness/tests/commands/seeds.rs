@@ -30,6 +30,7 @@ fn table_has_rates_replays_and_assumptions_about_timing() {
     };
     assert_eq!(wrong["name"], "Pool.test_wrong");
     assert_eq!([&wrong["failures"], &wrong["runs"]], [5, 5]);
+    assert!(document.to_string().contains("--option max_stall=1ms"));
     assert!(wrong["needed_stall_ms"].is_null());
     assert!((8..=64).contains(&impatient["needed_stall_ms"].as_u64().unwrap()));
     env.assert_prints(
@@ -83,4 +84,35 @@ fn run_says_which_threads_it_could_not_explore() {
             "{command}"
         );
     }
+}
+
+#[test]
+fn replay_names_its_checkout_and_tells_tests_apart() {
+    let env = require!(TestEnv::with_exact_replay());
+    let write_test = |dir: &str, body: &str| {
+        let source = format!("import unittest\nclass T(unittest.TestCase):\n{body}: assert False");
+        env.write(&format!("{dir}/test_it.py"), &source);
+    };
+    write_test("old", " def test_a(self)");
+    let report = env.stdout(&format!(
+        "cd old; {TEST} --explore --out ../run -- python3 -m unittest 2>&1; test $? = 1"
+    ));
+    assert!(!report.contains("one thread at a time"), "{report}");
+
+    let replay = "cd new && splitbrain replay ../run 2>&1";
+    write_test("new", "\n def test_a(self)");
+    env.assert_prints(
+        replay,
+        0,
+        "Using the programs in ... --dir DIR ... Both runs FAIL: ... test_it.T.test_a",
+    );
+    let replay_here = format!("{replay} --dir .");
+    env.assert_prints(&replay_here, 1, "still there ... test_it.T.test_a");
+
+    write_test("new", " def test_b(self)");
+    env.assert_prints(
+        &replay_here,
+        1,
+        "different way ... test_it.T.test_a ... New failure: ... test_it.T.test_b",
+    );
 }

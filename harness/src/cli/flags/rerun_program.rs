@@ -56,6 +56,10 @@ impl RerunProgram {
         settings: &Settings,
     ) -> Result<RecordedRun, FatalError> {
         let recorded = RecordedRun::open(&unpack_if_bundle(run)?)?;
+        if limits.is_some() {
+            self.announce_directory(&recorded, output);
+        }
+
         let is_replayable = recorded
             .verdict
             .as_ref()
@@ -86,6 +90,24 @@ impl RerunProgram {
         let mut executor = Executor::new(limits, None, *output, &settings)?;
         restore(&recorded, &program, &mut executor)?;
         Ok(recorded)
+    }
+
+    /// Says where the programs come from, if the user may expect those of the current directory.
+    fn announce_directory(&self, recorded: &RecordedRun, output: &Output) {
+        if self.bin.is_none()
+            && self.dir.is_none()
+            && let Some(dir) = recorded.other_project_dir()
+        {
+            let flag = if recorded.plan.bin.is_empty() {
+                "--dir DIR"
+            } else {
+                "--bin PATH"
+            };
+            output.info(&format!(
+                "Using the programs in {dir:?}, where the run was recorded. To use those of \
+                 another checkout, pass {flag}."
+            ));
+        }
     }
 
     /// Returns the program to run, built if necessary, and its settings. `command` and `run` are

@@ -16,6 +16,8 @@ pub struct ReplayContext {
     pub is_program_changed: bool,
     /// The outcome of retesting, if the program has changed or a failure did not repeat exactly.
     pub retest: Option<RetestOutcome>,
+    /// Lines that name the failures, if both runs failed.
+    pub failures: String,
     /// The other schedules that were tried. The remaining fields are about the recorded one.
     pub nearby: NearbySchedules,
     /// Changes to the environment since the run, or `None` if that of the replay cannot be read.
@@ -54,6 +56,7 @@ pub fn format_report(comparison: &Comparison, context: &ReplayContext) -> String
     let mut text = String::new();
     if let Some(retest) = context.retest {
         text += &retest.headline(context.is_program_changed, context.nearby);
+        text += &context.failures;
     }
     text += &match comparison {
         Comparison::Identical { lines, hash } => {
@@ -66,6 +69,9 @@ pub fn format_report(comparison: &Comparison, context: &ReplayContext) -> String
         }
         Comparison::Diverged(divergence) => format_divergence(divergence, context.retest.is_some()),
     };
+    if context.retest.is_none() {
+        text += &context.failures;
+    }
 
     if let Some((recorded, replayed)) = &context.verdicts
         && recorded != replayed

@@ -3,17 +3,21 @@
 use std::collections::BTreeSet;
 
 use checker::Verdict;
-use checker::formatting::pluralize;
+use checker::formatting::{format_truncated_list, pluralize};
 use results::VerdictDocument;
+use results::quote::escape_and_truncate_end;
+
+const MAX_LISTED_FAILURES: usize = 3;
+const MAX_NAME_CHARS: usize = 200;
 
 /// The verdict of a changed program, compared with the recorded one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RetestOutcome {
     /// The run failed, and the replay passes.
     Fixed,
-    /// Both the run and the replay fail, and they have a type of anomaly in common.
+    /// Both the run and the replay fail, and they have a failure in common.
     SameFailure,
-    /// Both the run and the replay fail, with different types of anomaly.
+    /// Both the run and the replay fail, with different types of anomaly or in different tests.
     OtherFailure,
     /// Only the replay fails.
     NewFailure,
@@ -97,19 +101,66 @@ impl NearbySchedules {
     }
 }
 
-/// Returns a (check name, anomaly type) pair for each failure. The type is `None` for a failed
-/// check that lists no anomalies.
-fn failures(run: &VerdictDocument) -> BTreeSet<(&str, Option<&str>)> {
+/// The identity of a failure. It has no line number, because an edit moves the lines.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Failure<'a> {
+    check: &'a str,
+    /// The type of anomaly, unless the check lists none.
+    kind: Option<&'a str>,
+    test: Option<&'a str>,
+}
+
+/// If both runs failed, returns lines that name their common failures, or else those of each.
+pub(super) fn describe_failures(recorded: &VerdictDocument, replayed: &VerdictDocument) -> String {
+    if recorded.verdict != Verdict::Invalid || replayed.verdict != Verdict::Invalid {
+        return String::new();
+    }
+
+    let old = failures(recorded);
+    let new = failures(replayed);
+    let common = &old & &new;
+    if common.is_empty() {
+        format!(
+            "Recorded failure: {}.\nNew failure: {}.\n",
+            list_names(&old),
+            list_names(&new)
+        )
+    } else {
+        format!("Both runs FAIL: {}.\n", list_names(&common))
+    }
+}
+
+fn list_names(failures: &BTreeSet<Failure<'_>>) -> String {
+    let names = failures.iter().map(|failure| {
+        let kind = failure.kind.unwrap_or(failure.check);
+        let name = match failure.test {
+            Some(test) => format!("{test} ({kind})"),
+            None => kind.to_owned(),
+        };
+        escape_and_truncate_end(&name, MAX_NAME_CHARS)
+    });
+    format_truncated_list(names, MAX_LISTED_FAILURES)
+}
+
+fn failures(run: &VerdictDocument) -> BTreeSet<Failure<'_>> {
     let mut failures = BTreeSet::new();
     for check in &run.checks {
         if check.verdict() != Verdict::Invalid {
             continue;
         }
         for anomaly in &check.anomalies {
-            failures.insert((check.name.as_str(), Some(anomaly.kind.as_str())));
+            failures.insert(Failure {
+                check: &check.name,
+                kind: Some(anomaly.kind.as_str()),
+                test: anomaly.failed_test().map(|site| site.name.as_str()),
+            });
         }
         if check.anomalies.is_empty() {
-            failures.insert((check.name.as_str(), None));
+            failures.insert(Failure {
+                check: &check.name,
+                kind: None,
+                test: None,
+            });
         }
     }
     failures

@@ -12,6 +12,7 @@ use results::outcome::CommandOutcome;
 use results::run_dir::{create_unique_dir, remove_tree};
 use results::{RunDir, VerdictDocument};
 
+use super::retest::describe_failures;
 use super::{NearbySchedules, ReplayContext, RetestOutcome, replay_verdict};
 use crate::driver::virtual_time::Probes;
 use crate::driver::virtual_time::capture::Capture;
@@ -90,6 +91,9 @@ impl Replayer<'_> {
         }
         if has_failure_diverged || context.is_program_changed {
             context.retest = Some(RetestOutcome::from_verdicts(original, &verdict));
+        }
+        if let Some(original) = original {
+            context.failures = describe_failures(original, &verdict);
         }
 
         let is_kept = self.finish(&verdict, reproduction != Verdict::Valid)?;

@@ -89,6 +89,7 @@ fn divergence_shows_context_and_changes() {
         is_program_changed: true,
         nearby: NearbySchedules::default(),
         retest: Some(RetestOutcome::NewFailure),
+        failures: String::new(),
         warnings: vec![],
         verdicts: Some((
             "valid: all 4 checks passed".to_owned(),
