@@ -36,12 +36,16 @@ fn go_test_runs_from_any_directory_with_its_flags() {
 fn replay_compares_the_sources_and_not_the_executables() {
     let env = require!(TestEnv::with_tools(&["go"]));
     write_go_module(&env, "func TestWrong(t *testing.T) { panic(1) }");
-    env.assert_exits(&format!("{TEST} -- go test ./..."), 1);
+    // Only the recording machine has a module cache.
+    let modules = tempfile::tempdir().unwrap();
+    let cache = format!("GOMODCACHE={}", modules.path().display());
+    env.assert_exits(&format!("{cache} {TEST} -- go test ./..."), 1);
+    drop(modules);
 
     // As in another clone, the tests are now built at another path, which the executable contains.
     env.write("notes.txt", &env.stdout("pwd"));
     env.assert_prints(
-        "splitbrain replay 2>&1",
+        &format!("{cache} splitbrain replay 2>&1"),
         0,
         "Building the tests. ... The replay is identical",
     );

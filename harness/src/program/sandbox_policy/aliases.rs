@@ -109,7 +109,10 @@ fn add_alias(aliases: &mut PathAliases, path: &Path, cwd: Option<&Path>) {
 /// Returns the absolute paths of a program. A script comes before its interpreter.
 fn named_paths(program: &Program) -> Vec<PathBuf> {
     let mut paths = Vec::new();
-    for grant in &program.grants {
+    // The name of a project must not depend on whether the machine has a cache of packages.
+    let mut grants = Vec::from_iter(&program.grants);
+    grants.sort_by_key(|grant| !matches!(grant, Grant::Original(_)));
+    for grant in grants {
         if let Grant::Read(dir) | Grant::Original(dir) = grant {
             paths.push(dir.clone());
         }
