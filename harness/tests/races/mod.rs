@@ -45,7 +45,7 @@ fn assert_verdict(env: &TestEnv, args: &str, verdict: &str) {
         // The fixtures do loop, for example around Go's collector.
         for warning in run["warnings"].as_array().into_iter().flatten() {
             assert!(
-                warning.to_string().contains("busy loop"),
+                warning.to_string().contains("constantly busy"),
                 "{args}: {warning}"
             );
         }
