@@ -43,7 +43,7 @@ pub struct Settings {
     pub(crate) sources: Sources,
     /// Present in a confined worker.
     pub(crate) worker: Option<WorkerSettings>,
-    /// Whether to say on stderr that tests are being built. Nobody sees the stderr of a worker.
+    /// Whether to report builds of tests on stderr. Always false in a worker.
     #[serde(skip)]
     pub(crate) announces_builds: bool,
     /// A cache of the paths that every program can read, which depend on `variables`.
