@@ -113,7 +113,7 @@ fn anomaly_evidence(anomaly: &Anomaly, run: &VerdictDocument, trace: Option<&Tra
 
     let mut rows = Vec::new();
     for row in evidence_rows(anomaly, &run.evidence) {
-        let message = escape_and_truncate_end(&row.message, MAX_MESSAGE_CHARS);
+        let message = escape_and_truncate_end(&row.format_message(), MAX_MESSAGE_CHARS);
         rows.push(vec![
             Cell::unbroken(row.format_time()),
             Cell::unbroken(&row.op),

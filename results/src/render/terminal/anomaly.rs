@@ -25,7 +25,6 @@ const MAX_FULL_ROWS: usize = 40;
 
 /// Maximum length of a message in a condensed table, in characters.
 const MAX_CONDENSED_CHARS: usize = 88;
-const DROPPED: &str = " DROPPED";
 
 /// Renders the first `MAX_ANOMALIES` anomalies of a check with their evidence. Returns an empty
 /// string if there are none.
@@ -68,21 +67,9 @@ pub(super) fn render_first_anomaly(
         rows.retain(|row| !row.is_redundant);
     }
     if is_long(&rows) {
-        for row in &mut rows {
-            row.message = condense(&row.message);
-        }
+        rows.iter_mut().for_each(Row::condense);
     }
     render_section(check, anomaly, &render(&rows), style)
-}
-
-/// Shortens the text of a row. A long one loses the reason for a drop, but not the fact.
-fn condense(message: &str) -> String {
-    match message.rsplit_once(DROPPED) {
-        Some((body, _)) if message.chars().count() > MAX_CONDENSED_CHARS => {
-            escape_and_truncate_middle(&format!("{body}{DROPPED}"), MAX_CONDENSED_CHARS)
-        }
-        _ => escape_and_truncate_middle(message, MAX_CONDENSED_CHARS),
-    }
 }
 
 /// Renders an anomaly's title, summary, steps and table. Returns an empty string if they add
@@ -117,7 +104,8 @@ pub(in crate::render) struct Row {
     time: u64,
     pub(in crate::render) op: String,
     pub(in crate::render) route: String,
-    pub(in crate::render) message: String,
+    message: String,
+    drop_reason: Option<String>,
     tone: Tone,
     /// Whether the row can be omitted because the other row of the same operation implies it.
     /// Examples are a request without arguments and a response that only acknowledges.
@@ -133,6 +121,21 @@ impl Row {
             GAP => GAP.to_owned(),
             _ => format_seconds(self.time),
         }
+    }
+
+    pub(in crate::render) fn format_message(&self) -> String {
+        match &self.drop_reason {
+            Some(reason) => format!("{}: {reason}", self.message),
+            None => self.message.clone(),
+        }
+    }
+
+    /// Shortens a long message, and leaves out the reason for its drop.
+    fn condense(&mut self) {
+        if self.format_message().chars().count() > MAX_CONDENSED_CHARS {
+            self.drop_reason = None;
+        }
+        self.message = escape_and_truncate_middle(&self.message, MAX_CONDENSED_CHARS);
     }
 }
 
@@ -176,7 +179,7 @@ fn render_table(mut rows: Vec<Row>, max_rows: usize, style: Style) -> String {
     let mut grid = Grid::new(&["op", "time", "from → to", "message"]).align_right(1);
     for row in rows {
         let time = row.format_time();
-        let message = Cell::new(row.tone, row.message);
+        let message = Cell::new(row.tone, row.format_message());
         grid.push(vec![row.op.into(), time.into(), row.route.into(), message]);
     }
     grid.render(style, 2)
@@ -195,6 +198,7 @@ fn omit_middle(rows: &mut Vec<Row>, max_rows: usize) {
         op: GAP.to_owned(),
         route: GAP.to_owned(),
         message: format!("{omitted} more messages"),
+        drop_reason: None,
         tone: Tone::Faint,
         is_redundant: false,
     };
@@ -215,6 +219,7 @@ fn invocation_row(op: &EvidenceOp, evidence: &Evidence) -> Row {
         op: op_label(op),
         route: format!("{client} → {node}"),
         message,
+        drop_reason: None,
         tone: Tone::Plain,
         is_redundant: is_ok && !has_argument(op) && op.key.is_none(),
     }
@@ -242,6 +247,7 @@ fn completion_row(op: &EvidenceOp, end: &EvidenceCompletion, evidence: &Evidence
         op: op_label(op),
         route,
         message,
+        drop_reason: None,
         tone: if is_ok { Tone::Plain } else { Tone::Warning },
         is_redundant: is_ok && has_argument(op) && end.value == op.value,
     }
@@ -300,12 +306,13 @@ fn message_row(message: &EvidenceMessage) -> Option<Row> {
     let first_drop = message.steps.iter().find(|step| step.event == "drop");
 
     let mut text = format_body(&message.body);
+    let mut drop_reason = None;
     let mut tone = Tone::Plain;
     if deliveries == 0
         && let Some(drop) = first_drop
     {
-        let reason = drop.note.as_deref().unwrap_or("lost");
-        text += &format!("{DROPPED}: {reason}");
+        text += " DROPPED";
+        drop_reason = Some(drop.note.as_deref().unwrap_or("lost").to_owned());
         tone = Tone::Warning;
     } else if deliveries > 1 {
         text += " DUPLICATED";
@@ -317,6 +324,7 @@ fn message_row(message: &EvidenceMessage) -> Option<Row> {
         op: String::new(),
         route: format!("{} → {}", message.src, message.dest),
         message: text,
+        drop_reason,
         tone,
         is_redundant: false,
     })
@@ -327,6 +335,7 @@ mod tests {
     use checker::report::AnomalyKind;
 
     use super::*;
+    use crate::document::EvidenceEvent;
 
     #[test]
     fn short_and_full_reports_show_steps() {
@@ -349,10 +358,31 @@ mod tests {
     }
 
     #[test]
-    fn condensed_row_still_shows_a_drop() {
-        for length in 0..2 * MAX_CONDENSED_CHARS {
-            let row = format!("{} DROPPED: the link n1 > n0 is cut", "x".repeat(length));
-            assert!(condense(&row).contains(DROPPED), "{row}");
+    fn condensed_row_shows_only_a_real_drop() {
+        for event in ["drop", "deliver"] {
+            for length in 1..2 * MAX_CONDENSED_CHARS {
+                let message = EvidenceMessage {
+                    id: 1,
+                    src: "n1".to_owned(),
+                    dest: "n0".to_owned(),
+                    body: format!(
+                        r#"{{"type":"log","text":"a DROPPED{}"}}"#,
+                        "x".repeat(length)
+                    ),
+                    steps: vec![EvidenceEvent {
+                        time: 0,
+                        event: event.to_owned(),
+                        note: None,
+                    }],
+                };
+                let mut row = message_row(&message).unwrap();
+
+                row.condense();
+
+                let text = row.format_message();
+                let is_marked = text.trim_end_matches(": lost").ends_with("DROPPED");
+                assert_eq!(is_marked, event == "drop", "{text}");
+            }
         }
     }
 }
