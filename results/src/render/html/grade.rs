@@ -272,3 +272,26 @@ fn run_link(run: &VerdictDocument, item_dir: &Path, links: &LinkBase) -> Markup 
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::document::fixtures;
+
+    #[test]
+    fn item_that_was_not_attempted_has_no_command() {
+        let mut grade = fixtures::grade();
+        grade.student_args = Some(vec!["lww-kv".to_owned()]);
+        let page = GradePage {
+            grade: &grade,
+            links: None,
+            read_trace: &|_| None,
+        };
+        let has_command = |item: &ItemResult| page.failure(item, item).0.contains("--item");
+
+        let mut item = ItemResult::new("merge", "Merge", Verdict::Invalid, 5);
+        assert!(has_command(&item));
+        item.cause = ItemCause::NotAttempted;
+        assert!(!has_command(&item));
+    }
+}
