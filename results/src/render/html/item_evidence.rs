@@ -8,7 +8,7 @@ use super::run::node_state;
 use super::sequence::render_sequence;
 use super::table::{Cell, Controls, table};
 use crate::document::{ItemResult, Mismatch, VerdictDocument};
-use crate::quote::{escape_and_truncate_end, escape_control, is_message_log};
+use crate::quote::{escape_control, is_message_log};
 use crate::render::messages::{escape_and_truncate_message, explanation_steps};
 use crate::render::terminal::{evidence_rows, last_lines, stderr_title, trace_excerpt};
 use crate::trace::Trace;
@@ -109,16 +109,14 @@ fn render_mismatch(mismatch: &Mismatch) -> Markup {
 }
 
 fn anomaly_evidence(anomaly: &Anomaly, run: &VerdictDocument, trace: Option<&Trace>) -> Markup {
-    const MAX_MESSAGE_CHARS: usize = 400;
-
     let mut rows = Vec::new();
     for row in evidence_rows(anomaly, &run.evidence) {
-        let message = escape_and_truncate_end(&row.format_message(), MAX_MESSAGE_CHARS);
+        let message = row.format_message();
         rows.push(vec![
             Cell::unbroken(row.format_time()),
             Cell::unbroken(&row.op),
             Cell::unbroken(&row.route),
-            Cell::wide(html! { code { (message) } }),
+            Cell::wide(html! { code { (escape_control(&message)) } }),
         ]);
     }
 

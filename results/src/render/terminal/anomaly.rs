@@ -25,6 +25,8 @@ const MAX_FULL_ROWS: usize = 40;
 
 /// Maximum length of a message in a condensed table, in characters.
 const MAX_CONDENSED_CHARS: usize = 88;
+/// Maximum length of a message in the HTML report of a grade, in characters.
+const MAX_PAGE_CHARS: usize = 400;
 
 /// Renders the first `MAX_ANOMALIES` anomalies of a check with their evidence. Returns an empty
 /// string if there are none.
@@ -135,7 +137,12 @@ impl Row {
         if self.format_message().chars().count() > MAX_CONDENSED_CHARS {
             self.drop_reason = None;
         }
-        self.message = escape_and_truncate_middle(&self.message, MAX_CONDENSED_CHARS);
+        self.truncate(MAX_CONDENSED_CHARS);
+    }
+
+    /// Cuts the middle of a long message, because its end says whether it was dropped.
+    fn truncate(&mut self, max_chars: usize) {
+        self.message = escape_and_truncate_middle(&self.message, max_chars);
     }
 }
 
@@ -143,6 +150,9 @@ impl Row {
 pub(in crate::render) fn evidence_rows(anomaly: &Anomaly, evidence: &Evidence) -> Vec<Row> {
     let mut rows = anomaly_rows(anomaly, evidence);
     omit_middle(&mut rows, 2 * MAX_SHORT_ROWS);
+    for row in &mut rows {
+        row.truncate(MAX_PAGE_CHARS);
+    }
     rows
 }
 
@@ -357,25 +367,45 @@ mod tests {
         ");
     }
 
+    /// Returns message 1, whose only step is `event`.
+    fn message(text: &str, event: &str) -> EvidenceMessage {
+        EvidenceMessage {
+            id: 1,
+            src: "n1".to_owned(),
+            dest: "n0".to_owned(),
+            body: format!(r#"{{"type":"log","text":"{text}"}}"#),
+            steps: vec![EvidenceEvent {
+                time: 0,
+                event: event.to_owned(),
+                note: None,
+            }],
+        }
+    }
+
+    #[test]
+    fn page_shows_the_drop_of_a_long_message() {
+        let anomaly = Anomaly {
+            messages: vec![1],
+            ..Anomaly::new(AnomalyKind::StaleRead, "The summary.")
+        };
+        let evidence = Evidence {
+            messages: vec![message(&"x".repeat(2 * MAX_PAGE_CHARS), "drop")],
+            ..Evidence::default()
+        };
+
+        let text = evidence_rows(&anomaly, &evidence)[0].format_message();
+
+        let shortened = text.strip_suffix(": lost").unwrap();
+        assert!(shortened.ends_with(" DROPPED"), "{text}");
+        assert_eq!(shortened.chars().count(), MAX_PAGE_CHARS);
+    }
+
     #[test]
     fn condensed_row_shows_only_a_real_drop() {
         for event in ["drop", "deliver"] {
             for length in 1..2 * MAX_CONDENSED_CHARS {
-                let message = EvidenceMessage {
-                    id: 1,
-                    src: "n1".to_owned(),
-                    dest: "n0".to_owned(),
-                    body: format!(
-                        r#"{{"type":"log","text":"a DROPPED{}"}}"#,
-                        "x".repeat(length)
-                    ),
-                    steps: vec![EvidenceEvent {
-                        time: 0,
-                        event: event.to_owned(),
-                        note: None,
-                    }],
-                };
-                let mut row = message_row(&message).unwrap();
+                let text = format!("a DROPPED{}", "x".repeat(length));
+                let mut row = message_row(&message(&text, event)).unwrap();
 
                 row.condense();
 
