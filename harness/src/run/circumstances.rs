@@ -76,6 +76,13 @@ impl EndedRun<'_> {
         let mut denials = self.denials();
         denials.retain(|denial| !denial.is_routine && !denial.is_reported_in(&lines));
         let mut hints = Vec::from_iter(denials.iter().take(MAX_DENIALS).map(Denial::describe));
+        let variables = denials::find_variables(&lines, self.spec);
+        for name in variables.iter().take(MAX_DENIALS) {
+            hints.push(format!(
+                "the program did not get your environment variable {name}. If it needs it, pass \
+                 --env {name}"
+            ));
+        }
         hints.extend(self.clock_hint().map(str::to_owned));
         hints.extend(self.traffic_hint());
         if self.may_need_parallelism() {

@@ -1,5 +1,7 @@
-//! Finds the files that the sandbox has kept from a test command.
+//! Finds the files and environment variables that the sandbox has kept from a program.
 
+use std::collections::BTreeSet;
+use std::env;
 use std::path::{Path, PathBuf};
 
 use results::quote::shell_quote;
@@ -8,7 +10,9 @@ use vtime::World;
 
 use crate::driver::RunSpec;
 use crate::program::Grant;
-use crate::program::sandbox_policy::{SandboxFactory, command_dir, is_system_path};
+use crate::program::sandbox_policy::{
+    SandboxFactory, command_dir, is_system_path, recorded_environment,
+};
 
 /// The errors that a denial causes, in lowercase.
 const ERRORS: [&str; 5] = [
@@ -84,6 +88,26 @@ pub(super) fn find(world: &World, spec: &RunSpec<'_>) -> Vec<Denial> {
     denials
 }
 
+/// Returns the environment variables that `lines` name, and that the user has but no program got.
+/// A submission learns nothing about the grader's variables.
+pub(super) fn find_variables<'a>(lines: &[&'a str], spec: &RunSpec<'_>) -> BTreeSet<&'a str> {
+    if spec.settings.trust.is_graded() {
+        return BTreeSet::new();
+    }
+
+    let mut names: BTreeSet<&str> = lines
+        .iter()
+        .flat_map(|line| line.split(|c: char| !c.is_ascii_alphanumeric() && c != '_'))
+        // Shells set the variable `_`, which is also a common name in code.
+        .filter(|word| word.len() > 1 && env::var_os(word).is_some())
+        .collect();
+    for program in &spec.programs {
+        let passed = recorded_environment(program, spec.settings);
+        names.retain(|name| !passed.contains_key(*name));
+    }
+    names
+}
+
 /// Returns the canonical form of a path whose last components may not exist.
 fn resolve(path: &Path) -> PathBuf {
     // These lead to the files of the process that asks.
@@ -100,7 +124,7 @@ fn resolve(path: &Path) -> PathBuf {
 /// Examines the file that the user has in place of one that is missing from the copy.
 fn examine_original(view: &View, path: &Path, copy: &Path, grants: &[Grant]) -> Option<Denial> {
     if let Ok(relative) = path.strip_prefix(command_dir(copy, "home")) {
-        let denial = examine(view, resolve(&std::env::home_dir()?.join(relative)), false)?;
+        let denial = examine(view, resolve(&env::home_dir()?.join(relative)), false)?;
         return Some(Denial {
             is_routine: true,
             ..denial

@@ -92,6 +92,45 @@ fn names_what_the_sandbox_denies() {
 }
 
 #[test]
+fn names_the_missing_variable_that_an_error_mentions() {
+    let env = require!(TestEnv::new());
+    env.write(
+        "test.sh",
+        "echo no APP_KEY, APP_MODE, APP_UNSET or APP_URLS for _ in PATH >&2; exit 1",
+    );
+    let variables = "APP_KEY=canary APP_MODE=1 APP_URL=1 APP_OTHER=1";
+
+    let report = env.stdout(&format!(
+        "{variables} {TEST} --env APP_MODE --format json -- sh test.sh; test $? = 1"
+    ));
+
+    let run: serde_json::Value = serde_json::from_str(&report).unwrap();
+    let warnings = run["warnings"].to_string();
+    assert!(warnings.contains("--env APP_KEY"), "{warnings}");
+    assert_eq!(warnings.matches("--env").count(), 1, "{warnings}");
+    assert!(!report.contains("canary"), "{report}");
+}
+
+#[test]
+fn submission_learns_no_names_of_variables() {
+    let env = require!(TestEnv::new());
+    env.write("node.sh", "#!/bin/sh\necho no APP_KEY >&2; exit 1");
+    env.assert_succeeds("chmod +x node.sh && mkdir class && cp node.sh class");
+
+    env.assert_exits(
+        "APP_KEY=1 splitbrain grade counter --item alone --seed 1 --all class --out graded",
+        1,
+    );
+    env.assert_exits(
+        &format!("APP_KEY=1 {TEST} -w echo --bin node.sh --out own"),
+        1,
+    );
+
+    env.assert_succeeds("grep -r 'no APP_KEY' graded && ! grep -r 'env APP_KEY' graded");
+    env.assert_succeeds("grep -r 'env APP_KEY' own");
+}
+
+#[test]
 fn time_limit_applies() {
     let env = require!(TestEnv::new());
 
