@@ -121,6 +121,8 @@ impl TestEnv {
             .env("FIXTURES", fixtures_dir())
             // Classes must also be graded on a machine with a weak sandbox.
             .env("SPLITBRAIN_SANDBOX", "partial")
+            // Rust's panics mention this variable, so a report has a note if it is set.
+            .env_remove("RUST_BACKTRACE")
             .env("COLUMNS", "80");
         command
     }
