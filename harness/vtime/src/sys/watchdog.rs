@@ -1,4 +1,4 @@
-//! A periodic timer that interrupts waits for a tracee, and CPU time readings from `/proc`.
+//! A periodic timer that interrupts waits for a tracee, and readings of its state from `/proc`.
 #![expect(unsafe_code, reason = "nix does not support real-time signals")]
 
 use std::io;
@@ -133,4 +133,69 @@ fn read_stat(tid: i32, field_count: usize) -> Option<ThreadStat> {
         .filter_map(|field| field.parse::<u64>().ok())
         .sum();
     Some(ThreadStat { state, cpu_ticks })
+}
+
+/// Returns the result of `inspect` if the thread sleeps throughout that call. Otherwise the files
+/// in `/proc` may describe different system calls, or none.
+pub(crate) fn inspect_sleeping<T>(tid: i32, inspect: impl FnOnce() -> T) -> Option<T> {
+    let before = context_switches_if_asleep(tid)?;
+    let result = inspect();
+    let after = context_switches_if_asleep(tid)?;
+    (before == after).then_some(result)
+}
+
+/// Returns the number of a sleeping thread's context switches, which differs for each sleep.
+fn context_switches_if_asleep(tid: i32) -> Option<u64> {
+    let status = procfs::read_text(tid, "status").ok()?;
+    let mut count = 0;
+    for (name, value) in status.lines().filter_map(|line| line.split_once(":\t")) {
+        match name {
+            "State" if !value.starts_with('S') => return None,
+            "voluntary_ctxt_switches" | "nonvoluntary_ctxt_switches" => {
+                count += value.parse::<u64>().ok()?;
+            }
+            _ => {}
+        }
+    }
+    Some(count)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::mpsc;
+    use std::thread;
+
+    use super::*;
+
+    #[test]
+    fn running_thread_is_not_inspected() {
+        assert_eq!(inspect_sleeping(gettid().as_raw(), || ()), None);
+    }
+
+    #[test]
+    fn inspection_is_discarded_if_the_thread_wakes_and_sleeps_again() {
+        let (wake, wakeups) = mpsc::channel();
+        let (report, reports) = mpsc::channel();
+        thread::spawn(move || {
+            for () in wakeups {
+                report.send(gettid().as_raw()).unwrap();
+            }
+        });
+        let wake_briefly = || {
+            wake.send(()).unwrap();
+            let tid = reports.recv().unwrap();
+            // Unlike the state, this file changes only once the thread has left the CPU.
+            while procfs::read_text(tid, "syscall").unwrap() == "running\n" {
+                thread::yield_now();
+            }
+            tid
+        };
+
+        let tid = wake_briefly();
+        while inspect_sleeping(tid, || ()).is_none() {
+            thread::yield_now();
+        }
+
+        assert_eq!(inspect_sleeping(tid, wake_briefly), None);
+    }
 }

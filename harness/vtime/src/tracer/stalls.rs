@@ -18,7 +18,7 @@ use crate::memory::TraceeMemory;
 use crate::sys::fd::pidfd_getfd;
 use crate::sys::trace;
 use crate::sys::trace::Stop;
-use crate::sys::watchdog::{TICK_MS, thread_stat};
+use crate::sys::watchdog::{TICK_MS, inspect_sleeping, thread_stat};
 
 /// Interval, in ticks, between checks on a thread that runs without stopping.
 const CHECK_INTERVAL_TICKS: u32 = 5;
@@ -225,11 +225,16 @@ impl World {
 
     fn on_blocked_in_kernel(&mut self, id: ThreadId) {
         let node = self.node_index(id);
-        let call = match BlockedSyscall::read(self.thread(id).tid) {
+        let tid = self.thread(id).tid;
+        let find_unmodeled_call = || match BlockedSyscall::read(tid) {
             // Like a disk wait, this takes no virtual time. The run's wall limit still applies.
-            Some(call) if call.waits_for_host() => return,
-            Some(call) => call.to_string(),
-            None => "the kernel".to_owned(),
+            Some(call) if call.waits_for_host() => None,
+            Some(call) => Some(call.to_string()),
+            None => Some("the kernel".to_owned()),
+        };
+        // A thread that has woken up must not be parked, because nothing might wake it again.
+        let Some(call) = inspect_sleeping(tid, find_unmodeled_call).flatten() else {
+            return;
         };
 
         let reason = format!("blocked in {call}, which virtual time does not simulate");
