@@ -293,6 +293,29 @@ fn search_backtracks_after_wrong_first_choice() {
 }
 
 #[test]
+fn cycle_that_rests_on_an_assumption_is_not_a_witness() {
+    // Both writes of x precede both reads of y, and vice versa. Each of the four orders of the
+    // writes therefore has a different cycle.
+    let lines = [
+        "w x 1, w z 1",
+        "w x 2, w z 2",
+        "w y 1, w z 3",
+        "w y 2, w z 4",
+        "r z 1, r z 2, r y 1",
+        "r z 1, r z 2, r y 2",
+        "r z 3, r z 4, r x 1",
+        "r z 3, r z 4, r x 2",
+    ];
+
+    let report = check_history(&parse_history(&lines, true));
+
+    let super::LevelStatus::Violated(witness) = report.status(Sequential) else {
+        panic!("the level should be violated");
+    };
+    assert_eq!(witness.anomaly, AnomalyKind::NoOrder);
+}
+
+#[test]
 fn no_op_update_is_treated_as_read() {
     let mut ops = parse_history(&["w x 1", "r x 1", "r x 1"], true);
     ops[1].timed.op = update(1, 1);
