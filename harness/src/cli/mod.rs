@@ -106,6 +106,9 @@ fn init_sandbox(command: &Command, output: &output::Output) -> Result<Settings, 
     }
     let mut settings = limits.init_sandbox(out.as_slice())?;
     settings.announces_builds = !output.quiet && !output.progress;
+    if matches!(command, Command::Test(args) if args.is_command()) {
+        crate::program::sandbox_policy::pass_compiler_variables(&mut settings);
+    }
 
     // The report of a campaign or of `grade --all` covers many runs, possibly from several
     // machines, so print this machine's sandbox status up front.

@@ -131,6 +131,28 @@ fn submission_learns_no_names_of_variables() {
 }
 
 #[test]
+fn choice_of_compiler_reaches_a_command_but_not_a_submission() {
+    let env = require!(TestEnv::new());
+    env.write(
+        "class/node.sh",
+        "#!/bin/sh\necho got:$CC:$CGO_ENABLED: >&2; exit 1",
+    );
+    env.assert_succeeds("chmod +x class/node.sh");
+    let variables = "CC=clang CGO_ENABLED=0";
+
+    env.assert_prints(
+        &format!("{variables} {TEST} -- sh class/node.sh"),
+        1,
+        "got:clang:0:",
+    );
+    env.assert_prints(&format!("{variables} splitbrain replay"), 0, "identical");
+
+    let grade = "splitbrain grade counter --item alone --seed 1 --all class --out graded";
+    env.assert_exits(&format!("{variables} {grade}"), 1);
+    env.assert_succeeds("grep -r got::: graded");
+}
+
+#[test]
 fn time_limit_applies() {
     let env = require!(TestEnv::new());
 

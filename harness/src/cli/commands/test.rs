@@ -85,6 +85,19 @@ pub(crate) struct TestArgs {
     pub(crate) program: ProgramArgs,
 }
 
+impl TestArgs {
+    /// Returns whether the arguments after `--` are a test command.
+    pub(crate) fn is_command(&self) -> bool {
+        !self.names_workload_or_scenario()
+            && self.program.bin.is_none()
+            && !self.program.args.is_empty()
+    }
+
+    fn names_workload_or_scenario(&self) -> bool {
+        self.run.workload().is_some() || self.scenario.is_some()
+    }
+}
+
 /// Runs `splitbrain test`.
 pub(crate) fn run(
     args: &TestArgs,
@@ -94,8 +107,7 @@ pub(crate) fn run(
     args.program.reports.refuse_scores()?;
     let name = args.run.workload().unwrap_or(DEFAULT_WORKLOAD);
     let base = Path::new("");
-    let is_default = args.run.workload().is_none() && args.scenario.is_none();
-    let is_command = is_default && args.program.bin.is_none() && !args.program.args.is_empty();
+    let is_command = args.is_command();
     args.program
         .validate(args.program.bin.is_some() || is_command)?;
     let program = args.program.to_program();
@@ -111,7 +123,7 @@ pub(crate) fn run(
     };
 
     let program = scenario::select_programs(&scenario, base, program, dir, settings)?;
-    if is_default && !is_command {
+    if !args.names_workload_or_scenario() && !is_command {
         output.info(&format!(
             "Note: testing the default workload, {name}. Use -w to choose another."
         ));

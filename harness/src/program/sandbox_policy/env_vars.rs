@@ -62,6 +62,8 @@ const CONFIG_VARS: &[&str] = &[
     "RUSTUP_TOOLCHAIN",
     "_JAVA_OPTIONS",
 ];
+/// The variables that select a C compiler, which `go test -race` also needs.
+const COMPILER_VARS: [&str; 3] = ["CC", "CGO_ENABLED", "CXX"];
 /// Defaults for runtimes that would otherwise search the user's home directory. Each entry is a
 /// variable, its value relative to the home directory, and a subdirectory that must exist there.
 const HOME_DEFAULTS: [(&str, &str, &str); 3] = [
@@ -107,6 +109,16 @@ pub(crate) fn passthrough_names(settings: &Settings) -> Vec<&str> {
         }
     }
     names
+}
+
+/// Passes on the user's choice of compiler, as if with `--env`. These variables are not in the
+/// allowlist, because a teacher's values must not affect a grade.
+pub(crate) fn pass_compiler_variables(settings: &mut Settings) {
+    for name in COMPILER_VARS.map(str::to_owned) {
+        if env::var_os(&name).is_some() && !settings.flags.env.contains(&name) {
+            settings.flags.env.push(name);
+        }
+    }
 }
 
 /// The error for an argument of `--env` that has a value.
