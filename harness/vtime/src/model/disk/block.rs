@@ -29,6 +29,8 @@ pub(super) enum Update {
     Fill,
     /// The zeroing of the part after a truncation, which precedes the commit of that truncation.
     Trim,
+    /// The zeroing of the part after the old end, when a truncation makes the file longer.
+    Pad,
     /// The removal of the block. The old contents stay until the journal has recorded it.
     Free,
 }
@@ -124,6 +126,17 @@ impl Block {
         self.versions.last().is_some_and(Version::is_dirty)
     }
 
+    /// Returns whether the commit of a truncation may have written all updates. ext4 does that to
+    /// the block that it has zeroed (`data=ordered`), unless it still awaits allocation.
+    pub(super) fn may_be_written_by_commit(&self, committed: Lsn) -> bool {
+        let is_zeroed = self
+            .versions
+            .iter()
+            .any(|version| matches!(version.update, Update::Trim | Update::Pad));
+        let is_committed = self.version_at(committed) == self.versions.len();
+        is_zeroed && is_committed && !self.awaits_allocation()
+    }
+
     /// Returns whether writing the block would add it to the file's extents.
     pub(super) fn awaits_allocation(&self) -> bool {
         self.versions[self.first_cached()..]
@@ -137,7 +150,7 @@ impl Block {
         let first = self.first_cached();
 
         for version in &mut self.versions[first..] {
-            is_ordered |= matches!(version.update, Update::Fill | Update::Extend);
+            is_ordered |= matches!(version.update, Update::Fill | Update::Extend | Update::Pad);
             if version.is_dirty() && version.lsn <= newest {
                 version.state = PageState::Writeback;
                 version.ordered_by = is_ordered.then_some(lsn);

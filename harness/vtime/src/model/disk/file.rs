@@ -213,7 +213,7 @@ impl FileState {
             self.push(
                 block_start(len),
                 lsn,
-                Update::Extend,
+                Update::Pad,
                 Contents::Prefix((len % BLOCK_BYTES) as usize),
             );
         }
@@ -274,6 +274,13 @@ impl FileState {
         self.blocks
             .range(whole_blocks(range))
             .any(|(_, block)| block.is_dirty())
+    }
+
+    /// Returns whether `range` has dirty data that no commit up to `committed` can have written.
+    pub(super) fn is_certainly_dirty(&self, range: &Range<u64>, committed: Lsn) -> bool {
+        self.blocks
+            .range(whole_blocks(range))
+            .any(|(_, block)| block.is_dirty() && !block.may_be_written_by_commit(committed))
     }
 
     /// Returns whether any data has yet to be given a place on the disk (delayed allocation).

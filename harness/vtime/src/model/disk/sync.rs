@@ -70,7 +70,7 @@ impl<C> Disk<C> {
             return !self.is_clean(scope);
         };
         match self.files.get(id) {
-            Some(file) if file.is_dirty(range) => true,
+            Some(file) if file.is_certainly_dirty(range, self.committed) => true,
             Some(file) if !file.blocks.is_empty() => random.below(4) == 0,
             _ => false,
         }

@@ -219,6 +219,35 @@ fn sync_of_a_changed_file_commits_renames_only_on_ext4() {
 }
 
 #[test]
+fn failing_device_may_spare_only_the_block_of_a_committed_truncation() {
+    use Step::{Append, SetLen, SyncDirectory};
+    let overwrite = |offset| Step::Write { offset, count: 1 };
+
+    for (steps, can_succeed) in [
+        (vec![SetLen(5_000), SyncDirectory], true),
+        (vec![SetLen(9_000), SyncDirectory], true),
+        (vec![overwrite(4_500), SetLen(5_000), SyncDirectory], true),
+        (vec![SetLen(5_000)], false),
+        (vec![Append(1), SyncDirectory], false),
+        (vec![overwrite(0), SetLen(5_000), SyncDirectory], false),
+        (vec![SetLen(5_000), SyncDirectory, overwrite(4_500)], false),
+        (
+            vec![SetLen(4_096), Append(900), SetLen(4_500), SyncDirectory],
+            false,
+        ),
+    ] {
+        let disk = Machine::run(FileSystem::Ext4, &steps).disk;
+
+        let failures = (0..100)
+            .filter(|&seed| disk.sample_failure(&fsync(FILE), &mut random(seed)))
+            .count();
+
+        assert!(failures > 0, "{steps:?}");
+        assert_eq!(failures < 100, can_succeed, "{steps:?}");
+    }
+}
+
+#[test]
 fn changes_of_running_nodes_are_never_undone() {
     let mut undone = BTreeSet::new();
     for seed in 0..20 {
