@@ -193,7 +193,7 @@ fn may_be_lucky(answer: &Answer) -> bool {
     for step in &answer.steps {
         match step.split(' ').next() {
             Some("write" | "append" | "rewrite" | "punch") => has_buffered_write = true,
-            Some("dsync" | "writeback") if has_buffered_write => return true,
+            Some("dsync" | "writeback" | "truncate") if has_buffered_write => return true,
             _ => {}
         }
     }
