@@ -17,8 +17,8 @@
 //! - `view` selects the edges that an isolation level constrains. `order` and `path` are the graph
 //!   algorithms on a view, and `cycle` classifies cycles.
 //! - `cycle_search` finds a shortest cycle, `solver` orders the remaining versions, and
-//!   `visibility` finds missed writes among the reads that `saturation` suspects. `analysis` runs
-//!   them until each level is decided.
+//!   `visibility` finds missed writes among the reads that `saturation` suspects, or that are stale
+//!   in a `placement`. `analysis` runs them until each level is decided.
 //! - `matching` runs all of these again if a list repeats a value and its first guess was wrong.
 //!   `repeated` takes over if there are too many guesses.
 //! - `proof`, `shorten`, `reasons` and `explain` put cycles into words, and `findings` collects the
@@ -37,6 +37,7 @@ mod lists;
 mod matching;
 mod order;
 mod path;
+mod placement;
 mod proof;
 mod reasons;
 mod repeated;

@@ -88,7 +88,7 @@ pub(super) struct Repetition {
 pub(super) type Matching = BTreeMap<WriteId, Repetition>;
 
 /// A version, with the position of its transaction in some order.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct PlacedVersion {
     pub(super) position: u32,
     pub(super) write: WriteId,

@@ -8,16 +8,19 @@
 //!
 //! This search ignores ambiguous reads. Those need the solver.
 
+use std::borrow::Cow;
+
 use super::cycle::Dependency;
 use super::graph::Link::{self, Process, WriteRead, WriteWrite};
 use super::order::{AssumedEdge, IncrementalOrder, NodeOrder};
+use super::placement::Placement;
 use super::saturation::find_suspects;
 use super::transactions::{NONE, PlacedVersion, Read, Transactions, TxnId, WriteId};
 use super::view::{View, owner, start};
 use crate::budget::{Budget, Exhausted};
 use crate::level::Level;
 
-/// The budget steps charged for each read.
+/// The budget steps charged for placing a read again.
 const STEPS_PER_READ: u64 = 4;
 /// The budget steps charged for each transaction that a search reaches.
 pub(super) const STEPS_PER_VISIT: u64 = 8;
@@ -136,11 +139,12 @@ pub(super) struct MissedWrite {
 /// Searches for a read that violates `rule`, in a history that is read committed.
 ///
 /// `view` has no read-write edges. `order` also considers them, and only they point backwards in
-/// it.
+/// it. `placement` describes all reads in that order.
 pub(super) fn find_missed_write(
     txns: &Transactions<'_>,
     view: View<'_>,
     order: NodeOrder,
+    placement: &Placement,
     rule: VisibilityRule,
     budget: &Budget<'_>,
 ) -> Result<Option<MissedWrite>, Exhausted> {
@@ -148,7 +152,9 @@ pub(super) fn find_missed_write(
         if suspects.is_empty() {
             return Ok(None);
         }
-        let missed_write = search_reads(&suspects, txns, view, order.clone(), rule, budget)?;
+        let first = Placement::new(txns, &suspects, |node| order.positions[node as usize]);
+        let order = IncrementalOrder::new(view, order.clone());
+        let missed_write = search_reads(&suspects, &first, txns, view, order, rule, budget)?;
         debug_assert!(missed_write.is_some(), "the suspects violate the level");
         if missed_write.is_some() {
             return Ok(missed_write);
@@ -156,45 +162,37 @@ pub(super) fn find_missed_write(
     }
 
     // Suspects that turn out to be consistent say nothing about the other reads.
-    search_reads(&txns.reads, txns, view, order, rule, budget)
+    let order = IncrementalOrder::new(view, order);
+    search_reads(&txns.reads, placement, txns, view, order, rule, budget)
 }
 
-/// Like [`find_missed_write`], but considers only the given `reads`.
+/// Like [`find_missed_write`], but considers only the given `reads`, which `first` describes.
 fn search_reads(
     reads: &[Read],
+    first: &Placement,
     txns: &Transactions<'_>,
     view: View<'_>,
-    order: NodeOrder,
+    mut order: IncrementalOrder<'_>,
     rule: VisibilityRule,
     budget: &Budget<'_>,
 ) -> Result<Option<MissedWrite>, Exhausted> {
-    if reads.is_empty() {
-        return Ok(None);
-    }
-
-    let mut order = IncrementalOrder::new(view, order);
-    let mut search = Search {
-        txns,
-        view,
-        rule,
-        positions: Vec::new(),
-        visits: Vec::new(),
-        is_visited: vec![[false; STATE_COUNT]; txns.len() as usize],
-    };
+    let mut placement = Cow::Borrowed(first);
     let mut obligations = Vec::new();
     let mut bytes = 0;
 
     loop {
-        search.positions = (0..txns.len())
-            .map(|txn| order.position(start(txn)))
-            .collect();
-        let versions_by_key: Vec<_> = (0..txns.keys.len() as u32)
-            .map(|key| txns.sorted_versions(key, |txn| search.position(txn)))
-            .collect();
+        let mut search = Search {
+            txns,
+            view,
+            rule,
+            placement: &placement,
+            visits: Vec::new(),
+            is_visited: vec![[false; STATE_COUNT]; txns.len() as usize],
+        };
         let previous_count = obligations.len();
 
-        for &read in reads {
-            for obligation in search.unmet_obligations(read, &versions_by_key[read.key as usize]) {
+        for &read in &placement.stale_reads {
+            for obligation in search.unmet_obligations(read) {
                 let id = obligations.len() as u32;
                 if let Err(path) = meet_obligation(&obligation, id, txns, &mut order) {
                     return Ok(Some(MissedWrite {
@@ -207,8 +205,7 @@ fn search_reads(
                 obligations.push(obligation);
             }
 
-            let steps =
-                STEPS_PER_READ + STEPS_PER_VISIT * search.visits.len() as u64 + order.take_steps();
+            let steps = STEPS_PER_VISIT * search.visits.len() as u64 + order.take_steps();
             if let Some(resource) = budget.spend(steps, bytes) {
                 return Err(resource);
             }
@@ -221,6 +218,11 @@ fn search_reads(
             "ordered {previous_count} pairs of writes for {}",
             rule.level.as_str()
         ));
+
+        if let Some(resource) = budget.spend(STEPS_PER_READ * reads.len() as u64, bytes) {
+            return Err(resource);
+        }
+        placement = Cow::Owned(Placement::new(txns, reads, |node| order.position(node)));
     }
 }
 
@@ -270,8 +272,7 @@ struct Search<'a> {
     txns: &'a Transactions<'a>,
     view: View<'a>,
     rule: VisibilityRule,
-    /// The position of each transaction in a topological order.
-    positions: Vec<u32>,
+    placement: &'a Placement,
     /// The visits of the last search, in order. The first is that of the reader.
     visits: Vec<Visit>,
     /// For each transaction and state, whether the last search reached it.
@@ -281,20 +282,18 @@ struct Search<'a> {
 impl Search<'_> {
     /// Returns the position of a transaction in the topological order.
     fn position(&self, txn: TxnId) -> u32 {
-        self.positions[txn as usize]
+        self.placement.position(txn)
     }
 
-    /// Returns the obligations towards the `versions` between the one read and the reader.
-    fn unmet_obligations(&mut self, read: Read, versions: &[PlacedVersion]) -> Vec<Obligation> {
+    /// Returns the obligations of a stale read towards the versions that it missed.
+    fn unmet_obligations(&mut self, read: Read) -> Vec<Obligation> {
         for visit in self.visits.drain(..) {
             self.is_visited[visit.txn as usize] = [false; STATE_COUNT];
         }
 
-        let newer = self.newer_versions(read, versions);
-        let lower = match newer.first() {
-            Some(oldest) if oldest.position < self.position(read.txn) => oldest.position,
-            _ => return Vec::new(),
-        };
+        let newer = self.placement.newer_versions(read, self.txns);
+        let lower = newer[0].position;
+        debug_assert!(lower < self.position(read.txn), "the read is stale");
 
         self.visits.push(Visit {
             txn: read.txn,
@@ -316,16 +315,6 @@ impl Search<'_> {
             current += 1;
         }
         obligations
-    }
-
-    /// Returns those of the sorted `versions` that come after the one that `read` observed.
-    fn newer_versions<'v>(&self, read: Read, versions: &'v [PlacedVersion]) -> &'v [PlacedVersion] {
-        let Some(writer) = self.txns.committed_writer(read.version) else {
-            return versions;
-        };
-        let position = self.position(writer);
-        let first_newer = versions.partition_point(|version| version.position <= position);
-        &versions[first_newer..]
     }
 
     /// Returns the one of the sorted `versions` that `txn` wrote, if any.

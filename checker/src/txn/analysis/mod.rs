@@ -7,6 +7,7 @@
 mod schedule;
 
 use std::borrow::Cow;
+use std::cell::OnceCell;
 
 use super::cycle::{Class, Cycle, Shape};
 use super::cycle_search::{SearchResult, find_any_cycle, find_cycle, find_g_single};
@@ -14,6 +15,7 @@ use super::explain::Explanation;
 use super::findings::{Findings, implies};
 use super::graph::DependencyGraph;
 use super::order::NodeOrder;
+use super::placement::Placement;
 use super::proof::{Claim, Contradiction};
 use super::solver::{Failure, solve};
 use super::transactions::{INITIAL, Transactions};
@@ -83,6 +85,8 @@ pub(super) struct Analysis<'a> {
     budget: &'a Budget<'a>,
     /// An order of the view with all edges.
     order: NodeOrder,
+    /// The stale reads in `order`, once a visibility level has needed them.
+    placement: OnceCell<Placement>,
     state: Progress,
 }
 
@@ -121,6 +125,7 @@ impl<'a> Analysis<'a> {
             requested,
             budget,
             order,
+            placement: OnceCell::new(),
             state: Progress::default(),
         };
         analysis.run();
@@ -212,6 +217,16 @@ impl<'a> Analysis<'a> {
         }
         let view = self.view(Rules::new(Isolation::Serializable, precedence));
         Cow::Owned(NodeOrder::new(view))
+    }
+
+    /// Returns the placement of all reads in a result of [`Self::committed_order`].
+    fn placement(&self, order: &NodeOrder) -> Cow<'_, Placement> {
+        let txns = self.txns;
+        let place = || Placement::new(txns, &txns.reads, |node| order.positions[node as usize]);
+        if self.order.is_committed_order {
+            return Cow::Borrowed(self.placement.get_or_init(place));
+        }
+        Cow::Owned(place())
     }
 
     /// Charges the budget for starting a search with this step limit.
@@ -452,8 +467,9 @@ impl<'a> Analysis<'a> {
 
         let view = self.view(goal.rules);
         let order = self.committed_order(goal.rules.precedence).into_owned();
+        let placement = self.placement(&order);
         let result = self.budget.with_step_limit(steps, |budget| {
-            find_missed_write(self.txns, view, order, rule, budget)
+            find_missed_write(self.txns, view, order, &placement, rule, budget)
         });
 
         match result {
