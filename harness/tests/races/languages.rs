@@ -1,18 +1,26 @@
 //! The points at which the threads of each language switch.
 
+use support::host::{self, Feature};
 use support::require;
 use support::test_env::TestEnv;
 
-use super::{assert_verdict, set_up, set_up_native};
+use super::{assert_result, assert_verdict, set_up, set_up_native};
 
 /// Asserts that only exploration fails `COMMAND racy`, and that `COMMAND correct` passes.
 #[track_caller]
 fn assert_exposes(env: &TestEnv, command: &str) {
+    assert_exposes_with(env, command, "exact");
+}
+
+/// Like [`assert_exposes`], for runs with this determinism.
+#[track_caller]
+fn assert_exposes_with(env: &TestEnv, command: &str, determinism: &str) {
     env.assert_succeeds(&format!("splitbrain test --seed 1 -- {command} racy"));
     // Without long stalls, no thread sleeps through the work of the others.
-    let explore = "--explore 2 --option max_stall=1 --";
-    assert_verdict(env, &format!("{explore} {command} racy"), "invalid");
-    assert_verdict(env, &format!("--explore 2 -- {command} correct"), "valid");
+    let racy = format!("--explore 2 --option max_stall=1 -- {command} racy");
+    assert_result(env, &racy, "invalid", determinism);
+    let correct = format!("--explore 2 -- {command} correct");
+    assert_result(env, &correct, "valid", determinism);
 }
 
 #[test]
@@ -30,7 +38,10 @@ fn cpp_switches_at_locks_however_it_is_linked() {
     env.assert_succeeds("c++ -O2 -g -c counter.cpp");
     for flags in ["-static", "-s -no-pie", ""] {
         env.assert_succeeds(&format!("c++ -pthread {flags} -o counter counter.o"));
-        assert_exposes(&env, "./counter");
+        // A static libstdc++ includes `std::random_device`, which uses RDRAND if it can see it.
+        let sees_rdrand = flags == "-static" && !host::has(Feature::CpuidFaulting);
+        let determinism = if sees_rdrand { "virtual" } else { "exact" };
+        assert_exposes_with(&env, "./counter", determinism);
     }
     env.assert_prints(
         "splitbrain test --explore 2 --seed 1 -- ./counter racy",

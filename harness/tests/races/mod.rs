@@ -34,14 +34,26 @@ fn seeds() -> Range<u64> {
 /// Asserts that `test ARGS` has this verdict on every seed, and that each run replays.
 #[track_caller]
 fn assert_verdict(env: &TestEnv, args: &str, verdict: &str) {
+    assert_result(env, args, verdict, "exact");
+}
+
+/// Like [`assert_verdict`], for runs with this determinism. Only exact runs must replay.
+#[track_caller]
+fn assert_result(env: &TestEnv, args: &str, verdict: &str, determinism: &str) {
+    let is_exact = determinism == "exact";
+    let verify = if is_exact { "--verify" } else { "" };
     for seed in seeds() {
-        let run = env.run_json(&format!("test --seed {seed} --verify {args}"));
+        let run = env.run_json(&format!("test --seed {seed} {verify} {args}"));
         assert_eq!(
             run["verdict"], verdict,
             "{args}, seed {seed}: {}",
             run["summary"]
         );
-        assert_eq!(run["determinism"], "exact", "{args}, seed {seed}");
+        assert_eq!(run["determinism"], determinism, "{args}, seed {seed}");
+        if !is_exact {
+            continue;
+        }
+
         // The fixtures do loop, for example around Go's collector.
         for warning in run["warnings"].as_array().into_iter().flatten() {
             assert!(

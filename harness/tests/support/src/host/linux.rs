@@ -29,6 +29,7 @@ pub fn has(feature: Feature) -> bool {
         Feature::TscFaulting => succeeds_in_child(|| {
             syscall(libc::SYS_prctl, [libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV, 0]) == 0
         }),
+        Feature::CpuidFaulting => succeeds_in_child(trap_cpuid),
         Feature::PidfdGetfd => succeeds_in_child(copy_own_descriptor),
         Feature::Namespaces => is_linux_at_least(5, 12) && succeeds_in_child(enter_namespaces),
         Feature::UnprivilegedNamespaces => {
@@ -59,6 +60,12 @@ fn syscall(number: c_long, args: [i32; 3]) -> c_long {
     let unused: c_long = 0;
     // SAFETY: none of the calls in this file takes a pointer other than null.
     unsafe { libc::syscall(number, args[0], args[1], args[2], unused, unused) }
+}
+
+fn trap_cpuid() -> bool {
+    const SYS_ARCH_PRCTL: c_long = 158;
+    const ARCH_SET_CPUID: i32 = 0x1012;
+    std::env::consts::ARCH == "x86_64" && syscall(SYS_ARCH_PRCTL, [ARCH_SET_CPUID, 0, 0]) == 0
 }
 
 fn copy_own_descriptor() -> bool {

@@ -28,6 +28,8 @@ pub enum Feature {
     AslrControl,
     /// Reads of the CPU's timestamp counter can be trapped.
     TscFaulting,
+    /// `cpuid` can be trapped, which hides the CPU's random number generator.
+    CpuidFaulting,
     /// `pidfd_getfd` is permitted.
     PidfdGetfd,
     /// The current user can create namespaces, and mount `/proc` in them.
@@ -65,6 +67,7 @@ pub fn feature(feature: Feature) -> Result<(), Skip> {
         Feature::Seccomp => "seccomp is unavailable",
         Feature::AslrControl => "address randomization cannot be disabled",
         Feature::TscFaulting => "the timestamp counter cannot be trapped",
+        Feature::CpuidFaulting => "cpuid cannot be trapped",
         Feature::PidfdGetfd => "pidfd_getfd is unavailable",
         Feature::Namespaces => "namespaces are unavailable",
         Feature::UnprivilegedNamespaces => "ordinary users cannot create namespaces",
