@@ -22,6 +22,12 @@ pub enum HostFault {
     /// A `fork` or `clone` failed although the programs were far below their own limit.
     #[error("the machine could not create another process or thread")]
     OutOfProcesses,
+    /// A pipe did not get the capacity that it has on any other machine.
+    #[error(
+        "the machine could not give a pipe its usual capacity, because this user has too many \
+         pipes. Use fewer --jobs, or raise the sysctl fs.pipe-user-pages-soft"
+    )]
+    PipeQuota,
     /// One of the tracer's own system calls failed with this `errno`.
     #[error("{}", io::Error::from_raw_os_error(*.0))]
     Tracer(i32),

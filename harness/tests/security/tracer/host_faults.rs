@@ -138,3 +138,42 @@ fn machine_without_free_processes() {
 
     assert_host_fault(&output.json(), HostFault::OutOfProcesses);
 }
+
+/// Runs its arguments with only 8 MiB left of the user's pipe quota. Empty pipes take no memory.
+const HOLD_PIPES: &str = "import fcntl, os, subprocess, sys
+pages = int(open('/proc/sys/fs/pipe-user-pages-soft').read())
+for _ in range((pages * os.sysconf('SC_PAGESIZE') >> 20) - 8):
+    fcntl.fcntl(os.pipe()[1], fcntl.F_SETPIPE_SZ, 1 << 20)
+sys.exit(subprocess.call(sys.argv[1:]))";
+
+#[test]
+fn user_without_pipe_quota() {
+    require!(host::root());
+    let env = require!(TestEnv::with_tools(&[
+        "setpriv",
+        "prlimit",
+        "/usr/bin/python3"
+    ]));
+    env.write("hold.py", HOLD_PIPES);
+    env.write("app/quiet.sh", "#!/bin/sh\nread -r line; read -r line");
+    env.write(
+        "app/pipes.py",
+        "#!/usr/bin/python3\nimport os\nfor _ in range(200): os.pipe()",
+    );
+    // The quota counts all pipes of a user, so no other test may have this one.
+    let own_user = ["setpriv", "--reuid=4323", "--regid=4323", "--clear-groups"];
+    let splitbrain = unprivileged_splitbrain(&env, &own_user, "/usr/bin/python3 hold.py");
+    let run = |args: &str| {
+        let command = format!("{splitbrain} test -w echo --format json {args}");
+        env.command(&command).capture().json()
+    };
+
+    let within_quota = run("--bin app/quiet.sh --node-count 10");
+    assert_eq!(within_quota["verdict"], "invalid", "{within_quota:#}");
+    for args in [
+        "--bin app/quiet.sh --node-count 50",
+        "--bin app/pipes.py --node-count 1",
+    ] {
+        assert_host_fault(&run(args), HostFault::PipeQuota);
+    }
+}

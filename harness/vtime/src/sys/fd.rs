@@ -15,18 +15,24 @@ use nix::fcntl::{FcntlArg, OFlag, OpenHow, ResolveFlag, fcntl, openat2};
 use nix::sys::socket::{MsgFlags, getsockopt, sockopt};
 use nix::unistd;
 
-/// The requested pipe capacity, which is the default maximum for an unprivileged user.
-const PIPE_BYTES: c_int = 1 << 20;
+/// The usual capacity of a pipe. Linux gives less to a user who exceeds `fs.pipe-user-pages-soft`.
+pub(crate) const PIPE_BYTES: u64 = 64 << 10;
+
+/// The most bytes that a pipe can hold, which is the default of `fs.pipe-max-size`.
+pub(crate) const MAX_PIPE_BYTES: u64 = 1 << 20;
 
 /// The number of descriptors in one call of `poll`.
 const MAX_POLL_ENTRIES: usize = 64;
 
 /// Creates a close-on-exec pipe and returns its read end and write end, in that order.
 pub(crate) fn pipe() -> io::Result<(OwnedFd, OwnedFd)> {
-    let (reader, writer) = unistd::pipe2(OFlag::O_CLOEXEC)?;
-    // A failed resize is harmless.
-    let _result = fcntl(&writer, FcntlArg::F_SETPIPE_SZ(PIPE_BYTES));
-    Ok((reader, writer))
+    Ok(unistd::pipe2(OFlag::O_CLOEXEC)?)
+}
+
+/// Returns the capacity of a pipe in bytes, or `None` if `fd` is not a pipe.
+pub(crate) fn pipe_capacity(fd: &OwnedFd) -> Option<u64> {
+    let bytes = fcntl(fd, FcntlArg::F_GETPIPE_SZ).ok()?;
+    u64::try_from(bytes).ok()
 }
 
 /// Sets `O_NONBLOCK` on a pipe end and converts it to a `File`.

@@ -267,10 +267,10 @@ impl World {
 /// The status of the run.
 impl World {
     /// Returns the virtual time at which the next timer expires, in nanoseconds. This is the
-    /// current time if activity on a socket may have unblocked a thread.
+    /// current time if activity on a socket or a pipe may have unblocked a thread.
     #[must_use]
     pub fn next_deadline_ns(&self) -> Option<TimeNs> {
-        if self.network.has_pending_work() {
+        if self.network.has_pending_work() || self.nodes.may_wake_any() {
             Some(self.now_ns)
         } else {
             self.timers.next_expiration_ns()

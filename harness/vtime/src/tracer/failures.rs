@@ -8,6 +8,7 @@ use nix::sys::resource::{Resource, getrlimit};
 use super::state::Process;
 use crate::command::ExitStatus;
 use crate::failure::{Failure, HostFault, ProgramFault};
+use crate::sys::fd::PIPE_BYTES;
 use crate::sys::launch::OPEN_FILES;
 
 /// A run that has created fewer threads than this cannot have reached the sandbox's limit.
@@ -24,6 +25,8 @@ pub(crate) struct Failures {
     are_forks_limited: bool,
     /// Whether a program has set `RLIMIT_FSIZE`.
     pub(super) is_file_size_limited: bool,
+    /// Whether a program has used `F_SETPIPE_SZ`.
+    pub(super) has_resized_pipe: bool,
 }
 
 impl Failures {
@@ -73,6 +76,13 @@ impl Failures {
             _ => self.record(HostFault::Tracer(errno)),
         }
         errno
+    }
+
+    /// Records a failure of the machine if a new pipe is smaller than usual.
+    pub(super) fn check_pipe_capacity(&self, bytes: Option<u64>) {
+        if bytes.is_some_and(|bytes| bytes < PIPE_BYTES) {
+            self.record(HostFault::PipeQuota);
+        }
     }
 
     /// Handles a `fork` or `clone` that failed with `EAGAIN`.

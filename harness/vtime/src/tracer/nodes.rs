@@ -143,14 +143,35 @@ impl Nodes {
         false
     }
 
-    /// Drains a node's stdout and stderr pipes, so that it can keep writing.
-    pub(super) fn drain_output(&mut self, node: usize) {
+    /// Drains a node's stdout and stderr pipes, so that it can keep writing. Returns whether any
+    /// had data.
+    pub(super) fn drain_output(&mut self, node: usize) -> bool {
         self.nodes[node].stdout_readable = true;
         self.nodes[node].stderr_readable = true;
         let has_made_room = self.drain_readable_output(node);
         if has_made_room {
             self.may_wake.insert(node);
         }
+        has_made_room
+    }
+
+    /// Drains the output of a running node for as long as it keeps writing, up to about
+    /// [`MAX_BUFFERED_OUTPUT_BYTES`]. Returns whether there was any.
+    pub(super) fn follow_output(&mut self, node: usize) -> bool {
+        for round in 0..MAX_BUFFERED_OUTPUT_BYTES / BUFFER_BYTES {
+            let had_data = self.drain_output(node);
+            if !had_data {
+                return round > 0;
+            }
+            // The node shares the tracer's CPU.
+            std::thread::yield_now();
+        }
+        true
+    }
+
+    /// Returns whether a thread may have been unblocked since the last check.
+    pub(super) fn may_wake_any(&self) -> bool {
+        self.may_wake.iter().any(|&node| !self.nodes[node].paused)
     }
 
     /// Takes the `poll` events of stdout and of stderr for each node that may have events.
@@ -206,6 +227,13 @@ fn read_available(pipe: &mut Option<File>, into: &mut BytesMut, buffer: &mut [u8
         }
     }
     into.len() > before
+}
+
+impl Node {
+    /// Returns whether the node has written [`MAX_BUFFERED_OUTPUT_BYTES`] without blocking.
+    pub(super) fn has_excess_output(&self) -> bool {
+        self.stdout_buffer.len() + self.stderr_buffer.len() >= MAX_BUFFERED_OUTPUT_BYTES
+    }
 }
 
 impl Footprint for Node {

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use super::World;
 use super::network::Network;
-use super::nodes::MAX_BUFFERED_OUTPUT_BYTES;
 use super::state::ThreadId;
 use crate::command::{Event, EventKind, Progress};
 use crate::failure::ProgramFault;
@@ -148,7 +147,7 @@ impl World {
         for index in 0..self.nodes.len() {
             let time_ns = self.node_time_ns(index);
             let node = &mut self.nodes[index];
-            if node.stdout_buffer.len() + node.stderr_buffer.len() < MAX_BUFFERED_OUTPUT_BYTES {
+            if !node.has_excess_output() {
                 continue;
             }
             let reason = "wrote megabytes of output without blocking, so it was read in chunks \

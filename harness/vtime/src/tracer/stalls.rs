@@ -47,13 +47,19 @@ impl World {
     /// Handles a watchdog tick that arrived while waiting for the running thread to stop.
     pub(super) fn on_tick(&mut self, id: ThreadId, samples: &mut StallSamples) {
         samples.ticks += 1;
-        // The thread may be blocked on a full stdout or stderr pipe.
-        let node = self.node_index(id);
-        self.nodes.drain_output(node);
         self.reap_threads_killed_by_exec(id);
-        let Some(sample) = thread_stat(self.thread(id).tid) else {
+        let Some(mut sample) = thread_stat(self.thread(id).tid) else {
             return;
         };
+
+        // The thread may be blocked on a full stdout or stderr pipe. If the pipes were drained at
+        // every tick, the results of non-blocking writes would vary between runs.
+        if sample.state == 'S' {
+            let was_writing = self.nodes.follow_output(self.node_index(id));
+            if was_writing {
+                sample.state = 'R';
+            }
+        }
 
         let first = *samples.first.get_or_insert(sample);
         let previous = samples.last.replace(sample);
@@ -92,6 +98,8 @@ impl World {
     /// in this time slice.
     fn preempt(&mut self, id: ThreadId, first_ticks: u64, last_ticks: u64) {
         let node = self.node_index(id);
+        // The thread may be repeating a non-blocking write to a full pipe.
+        self.nodes.follow_output(node);
         let start_ns = self.thread_process(id).local_ns;
         let previous_ticks = self.thread(id).preempted_at_ticks;
 

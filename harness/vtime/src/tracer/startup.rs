@@ -11,7 +11,7 @@ use super::syscalls::filter;
 use super::{World, tmp};
 use crate::arch::{Registers, tracer_traps};
 use crate::command::{Command, Error};
-use crate::sys::fd::{into_nonblocking_file, pipe};
+use crate::sys::fd::{into_nonblocking_file, pipe, pipe_capacity};
 use crate::sys::launch::{LaunchConfig, LaunchError, LaunchStep, launch};
 use crate::sys::trace::Tid;
 
@@ -32,6 +32,9 @@ impl World {
         let (in_read, in_write) = pipe().map_err(pipe_error)?;
         let (out_read, out_write) = pipe().map_err(pipe_error)?;
         let (err_read, err_write) = pipe().map_err(pipe_error)?;
+        for end in [&in_read, &out_read, &err_read] {
+            self.failures.check_pipe_capacity(pipe_capacity(end));
+        }
         let directory = CString::new(command.directory.as_os_str().as_bytes())
             .map_err(|error| setup_error("working directory", &error.into()))?;
 

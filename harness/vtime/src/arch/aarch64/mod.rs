@@ -47,6 +47,7 @@ pub(crate) mod legacy {
     pub(crate) const SYS_utimes: i64 = -39;
     pub(crate) const SYS_fork: i64 = -40;
     pub(crate) const SYS_vfork: i64 = -41;
+    pub(crate) const SYS_pipe: i64 = -42;
 }
 
 /// Exploration does not instrument machine code on AArch64.

@@ -4,7 +4,7 @@ use std::mem::offset_of;
 
 use super::nonblocking::{self, RetriedCall};
 use super::unsupported::{record_refusal, unclassified};
-use super::{Syscall, SyscallAction, fail_with, net, succeed_if};
+use super::{Syscall, SyscallAction, fail_with, net, pipes, succeed_if};
 use crate::image::page;
 use crate::tracer::World;
 use crate::tracer::fields::read_i32;
@@ -41,6 +41,7 @@ pub(super) fn fcntl(world: &mut World, call: &Syscall) -> SyscallAction {
             ),
             None => fail_with(libc::EFAULT),
         },
+        libc::F_SETPIPE_SZ => pipes::resize(world, call),
         F_SETSIG => {
             world.failures.on_signal_requested(argument);
             let note = "chose a signal for I/O events, but only SIGIO interrupts a wait";

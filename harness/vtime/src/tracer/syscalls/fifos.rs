@@ -9,7 +9,7 @@ use std::path::Path;
 
 use libc::{O_ACCMODE, O_NONBLOCK, O_RDONLY, O_RDWR, POLLHUP, POLLIN};
 
-use super::{Syscall, SyscallAction, fd_probe, injected_io};
+use super::{Syscall, SyscallAction, fd_probe, injected_io, pipes};
 use crate::image::page;
 use crate::tracer::World;
 use crate::tracer::state::WaitReason;
@@ -71,6 +71,11 @@ pub(super) fn try_open(world: &mut World, call: &Syscall) -> Option<i64> {
     if call.open_flags() & O_ACCMODE == O_RDONLY && !has_writer(world, call, fd) {
         world.thread_mut(call.thread).pending_fifo_fd = Some(fd);
         return None;
+    }
+
+    // The FIFO may have been open already, with a capacity that the program has chosen.
+    if !world.failures.has_resized_pipe {
+        pipes::check_capacity(world, call, fd);
     }
 
     let original_flags = call.open_flags() as u64;

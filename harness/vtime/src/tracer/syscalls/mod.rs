@@ -30,6 +30,7 @@ mod net;
 mod nonblocking;
 mod paths;
 mod pids;
+mod pipes;
 mod poll_calls;
 mod process_groups;
 mod procfs;

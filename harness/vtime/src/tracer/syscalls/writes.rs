@@ -11,7 +11,9 @@ use super::fd_probe::FdProbe;
 
 use super::{Buffer, Syscall, SyscallAction, Transfer, fail_with, fd_probe, injected_io, net};
 use crate::image::page;
+use crate::sys::fd::PIPE_BYTES;
 use crate::tracer::World;
+use crate::tracer::nodes::MAX_BUFFERED_OUTPUT_BYTES;
 
 /// A writable pipe accepts this many bytes without blocking.
 const PIPE_CHUNK_BYTES: u64 = 4096;
@@ -31,10 +33,14 @@ pub(super) fn handle(world: &mut World, call: &Syscall, transfer: Transfer) -> S
     }
 
     let is_pipe = target.starts_with(b"pipe:") && transfer == Transfer::Buffer;
-    // Files never block for long, and the tracer drains a node's stdout during the write.
-    let may_block = is_pipe || target.starts_with(b"socket:");
-    let node = world.node_index(call.thread);
-    if !may_block || world.nodes.is_output_pipe(node, &target) {
+    if world
+        .nodes
+        .is_output_pipe(world.node_index(call.thread), &target)
+    {
+        return write_output(world, call, transfer);
+    }
+    // Files never block for long.
+    if !is_pipe && !target.starts_with(b"socket:") {
         return SyscallAction::PassThrough;
     }
 
@@ -62,6 +68,45 @@ pub(super) fn handle(world: &mut World, call: &Syscall, transfer: Transfer) -> S
     } else {
         SyscallAction::PassThrough
     }
+}
+
+/// Handles a write to a node's stdout or stderr, as if their reader always kept up.
+fn write_output(world: &mut World, call: &Syscall, transfer: Transfer) -> SyscallAction {
+    let node = world.node_index(call.thread);
+    if world.nodes[node].has_excess_output() {
+        return SyscallAction::PassThrough;
+    }
+
+    world.nodes.drain_output(node);
+    let Buffer { address, length } = call.buffer_arg(1);
+    // Any other write that fills the pipe is left to `World::on_tick`.
+    let needs_chunks = transfer == Transfer::Buffer
+        && length > PIPE_BYTES
+        && length <= MAX_BUFFERED_OUTPUT_BYTES as u64
+        && !world.failures.has_resized_pipe;
+    if !needs_chunks {
+        return SyscallAction::PassThrough;
+    }
+
+    let mut written = 0;
+    while written < length {
+        let chunk_bytes = PIPE_BYTES.min(length - written);
+        let args = [
+            call.args[0],
+            address.wrapping_add(written),
+            chunk_bytes,
+            0,
+            0,
+            0,
+        ];
+        match world.inject(call.thread, libc::SYS_write, args) {
+            Some(count @ 1..) => written += count.cast_unsigned(),
+            Some(error) if written == 0 => return SyscallAction::Return(error),
+            _ => break,
+        }
+        world.nodes.drain_output(node);
+    }
+    SyscallAction::Return(written.cast_signed())
 }
 
 fn write_in_chunks(

@@ -8,13 +8,11 @@ use nix::unistd::{Whence, lseek};
 
 use crate::image::page;
 use crate::model::disk::MAX_FILE_BYTES;
+use crate::sys::fd::MAX_PIPE_BYTES;
 use crate::sys::procfs;
 use crate::tracer::World;
 use crate::tracer::syscalls::fd_probe::FdProbe;
 use crate::tracer::syscalls::{Buffer, Syscall};
-
-/// The most bytes that a pipe can hold.
-const MAX_PIPE_BYTES: u64 = 1 << 20;
 
 /// The place and the capacity of the `iovec` array of a shortened write.
 const IOVEC_ADDRESS: u64 = page::SCRATCH + 128;

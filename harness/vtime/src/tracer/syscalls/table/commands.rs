@@ -22,7 +22,6 @@ const DETERMINISTIC_FCNTL: Condition = OneOf(
         libc::F_SETLK,
         libc::F_OFD_SETLK,
         libc::F_GETPIPE_SZ,
-        libc::F_SETPIPE_SZ,
         libc::F_GET_SEALS,
         libc::F_ADD_SEALS,
         libc::F_GETLEASE,

@@ -15,8 +15,8 @@ use crate::tracer::syscalls::net::SocketCall;
 use crate::tracer::syscalls::nonblocking::RetriedCall;
 use crate::tracer::syscalls::{
     MaskArg, SyscallAction, Transfer, aio, changes, clocks, commands, directories, fail_with,
-    files, futexes, host, ipc, metadata, net, paths, pids, poll_calls, process_groups, reads,
-    requests, signals, sleeps, timers, users, wait,
+    files, futexes, host, ipc, metadata, net, paths, pids, pipes, poll_calls, process_groups,
+    reads, requests, signals, sleeps, timers, users, wait,
 };
 
 /// The `libc` crate lacks this number on AArch64.
@@ -172,6 +172,9 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
     Row::trap(libc::SYS_capget, host::capget),
     Row::trap(libc::SYS_adjtimex, host::adjtimex),
     Row::trap(libc::SYS_clock_adjtime, host::adjtimex),
+    // Pipes.
+    Row::trap(legacy::SYS_pipe, pipes::create),
+    Row::trap(libc::SYS_pipe2, pipes::create),
     // Sockets.
     Row::trap(libc::SYS_socket, net::socket),
     Row::socket(libc::SYS_bind, SocketCall::Bind).translate(paths::translate_address),
@@ -356,7 +359,6 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
     Row::allow(libc::SYS_close).switch_point(),
     Row::allow(libc::SYS_shutdown).switch_point(),
     Row::trap(libc::SYS_epoll_ctl, requests::epoll_ctl).only_if(Exploring),
-    Row::allow(libc::SYS_pipe2).switch_point(),
     Row::allow(libc::SYS_socketpair).switch_point(),
     Row::allow(libc::SYS_dup).switch_point(),
     Row::allow(libc::SYS_dup3).switch_point(),

@@ -1,0 +1,46 @@
+//! Keeps the capacity of pipes independent of the host.
+//!
+//! All pipes of a user share one quota. Beyond it, Linux creates small pipes and refuses to enlarge
+//! them, so a correct program could block forever. See "Pipe capacity" in pipe(7).
+
+use super::{Syscall, SyscallAction, fail_with};
+use crate::failure::HostFault;
+use crate::sys::fd::MAX_PIPE_BYTES;
+use crate::tracer::World;
+
+/// Handles `pipe` and `pipe2`.
+pub(super) fn create(world: &mut World, call: &Syscall) -> SyscallAction {
+    let Some(result) = world.inject(call.thread, call.number, call.args) else {
+        return fail_with(libc::EIO);
+    };
+    if result == 0
+        && let Some(reader) = call.memory.read_u32(call.args[0])
+    {
+        check_capacity(world, call, reader.cast_signed());
+    }
+    SyscallAction::Return(result)
+}
+
+/// Handles `F_SETPIPE_SZ`.
+pub(super) fn resize(world: &mut World, call: &Syscall) -> SyscallAction {
+    if u64::from(call.args[2] as u32) > MAX_PIPE_BYTES {
+        return fail_with(libc::EPERM);
+    }
+    let Some(result) = world.inject(call.thread, call.number, call.args) else {
+        return fail_with(libc::EIO);
+    };
+
+    if result == -i64::from(libc::EPERM) {
+        world.failures.record(HostFault::PipeQuota);
+    }
+    world.failures.has_resized_pipe = true;
+    SyscallAction::Return(result)
+}
+
+/// Records a failure of the machine if the caller's pipe `fd` is smaller than usual.
+pub(super) fn check_capacity(world: &mut World, call: &Syscall, fd: i32) {
+    let args = [fd as u64, libc::F_GETPIPE_SZ as u64, 0, 0, 0, 0];
+    let result = world.inject(call.thread, libc::SYS_fcntl, args);
+    let bytes = result.and_then(|bytes| u64::try_from(bytes).ok());
+    world.failures.check_pipe_capacity(bytes);
+}
