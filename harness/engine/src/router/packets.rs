@@ -8,7 +8,7 @@ use super::streams::{Links, Route, delay_and_rate, to_ns};
 use super::{DEFAULT_PACKET_LATENCY_MS, Router, sample_latency_ns, to_probability};
 use crate::{NS_PER_MS, TimeNs};
 
-/// The latency within a host, and the minimum between hosts.
+/// The minimum latency between hosts. Within a host, packets take no time.
 const MIN_LATENCY_NS: TimeNs = 20_000;
 
 impl Router {
@@ -95,7 +95,7 @@ impl Router {
 impl Links for Router {
     fn latency_ns(&mut self, from: usize, to: usize, is_data: bool) -> TimeNs {
         if from == to {
-            return MIN_LATENCY_NS;
+            return 0;
         }
 
         let link = self.link_index(from, to);

@@ -15,6 +15,7 @@
 //! | 0x01e | number of system calls that the page has handled in this time slice |
 //! | 0x020 | address of a deferred futex wake-up (x86-64 only) |
 //! | 0x028 | flag that the `read` which is about to trap would block (x86-64 only) |
+//! | 0x029 | flag that forces polls, reads and yields to trap |
 //! | 0x040 | [`CLOCK_OFFSETS`]: offsets of clocks 0 to 11 from the process's time |
 //! | 0x100 | [`RANDOM_U32`]: the replacement for `std::random_device` |
 //! | 0x200 | code, from the architecture's `page.S` |
@@ -45,7 +46,7 @@ pub(crate) const PATH_ADDRESSES: [u64; 2] = [ADDRESS + 0x2000, ADDRESS + 0x3000]
 pub(crate) const MAPPED_BYTES: u64 = 0x4000;
 
 /// Number of bytes initialized after exec, which include the code.
-pub(crate) const INIT_BYTES: usize = 0x880;
+pub(crate) const INIT_BYTES: usize = 0xa00;
 /// Offset of the machine code within the page.
 pub(crate) const CODE_OFFSET: usize = 0x200;
 
@@ -75,6 +76,8 @@ pub(crate) struct PageState {
     pub(crate) tid: i32,
     /// Whether reads must trap so that the tracer can fix up their results.
     pub(crate) trap_reads: bool,
+    /// Whether polls and reads must trap, because data within the host may be on its way.
+    pub(crate) trap_calls: bool,
     /// Whether another thread of the process is runnable, in which case yields must trap.
     pub(crate) has_runnable_sibling: bool,
     /// Either 0, [`WAKE_SLOT_OPEN`], or the address of a futex that the thread has asked to wake.
@@ -84,7 +87,7 @@ pub(crate) struct PageState {
 }
 
 /// Size of a serialized [`PageState`].
-pub(crate) const STATE_BYTES: usize = 41;
+pub(crate) const STATE_BYTES: usize = 42;
 
 impl PageState {
     /// Takes the fields that the page's code changes from a serialized state.
@@ -113,6 +116,7 @@ impl PageState {
         bytes[30..32].copy_from_slice(&self.calls.to_le_bytes());
         bytes[32..40].copy_from_slice(&self.wake_slot.to_le_bytes());
         bytes[40] = u8::from(self.is_read_blocked);
+        bytes[41] = u8::from(self.trap_calls);
         bytes
     }
 }

@@ -119,14 +119,22 @@ impl World {
         if thread.pass_next_syscall {
             thread.pass_next_syscall = false;
             self.pass_to_kernel(id);
-        } else {
-            let tid = thread.tid;
-            if let Some(breakpoints) = self.breakpoints(id) {
-                breakpoints.on_syscall(tid);
-            }
-            sites::maybe_patch_call_site(self, id);
-            self.handle_syscall(id, false);
+            return;
         }
+
+        let must_wait = self.must_await_loopback(id);
+        self.thread_mut(id).has_awaited_loopback = must_wait;
+        if must_wait {
+            self.postpone_syscall(id, self.now_ns);
+            return;
+        }
+
+        let tid = self.thread(id).tid;
+        if let Some(breakpoints) = self.breakpoints(id) {
+            breakpoints.on_syscall(tid);
+        }
+        sites::maybe_patch_call_site(self, id);
+        self.handle_syscall(id, false);
     }
 
     /// Handles the thread's current system call. `is_retry` is set if the thread has already
@@ -200,7 +208,9 @@ impl World {
         let now_ns = self.now_ns;
         let thread = self.thread_mut(id);
         if thread.burst.futile_retries >= MAX_FUTILE_RETRIES && thread.bytes_written == 0 {
-            self.postpone_syscall(id);
+            // A call that always looks ready but never completes, such as `connect` after
+            // `shutdown`, would otherwise keep virtual time from advancing.
+            self.postpone_syscall(id, self.thread_process(id).local_ns + RETRY_PAUSE_NS);
             return;
         }
 
@@ -229,12 +239,10 @@ impl World {
         }
     }
 
-    /// Makes the thread repeat its call later. A call that always looks ready but never completes,
-    /// such as `connect` after `shutdown`, would otherwise keep virtual time from advancing.
-    fn postpone_syscall(&mut self, id: ThreadId) {
+    /// Makes the thread repeat its call once all others wait and the clock is at `deadline_ns`.
+    fn postpone_syscall(&mut self, id: ThreadId, deadline_ns: TimeNs) {
         self.rewind(id);
-        let deadline_ns = self.thread_process(id).local_ns + RETRY_PAUSE_NS;
-        self.park(id, WaitReason::GlobalClock, Some(deadline_ns));
+        self.park(id, WaitReason::Postponed, Some(deadline_ns));
     }
 
     /// Returns whether the current call is a futex call by a busy thread (see

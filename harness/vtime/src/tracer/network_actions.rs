@@ -7,8 +7,9 @@ use hardware::socket::SocketEvent;
 
 use super::World;
 use super::network::{Action, Network, SocketOwner};
-use super::state::{Process, ResumeAction, WaitReason};
+use super::state::{Process, ResumeAction, ThreadId, WaitReason};
 use super::syscalls::fd_probe::socket_inode;
+use super::syscalls::observes_sockets;
 use crate::command::{Event, EventKind};
 use crate::image::page;
 use crate::sys::fd::{pidfd_getfd, send_nonblocking};
@@ -28,6 +29,23 @@ impl World {
         self.network
             .flush(|node| self.nodes.may_wake.contains(&node));
         self.apply_network_actions();
+    }
+
+    /// Returns whether the thread's new call must wait until the caller has delivered the traffic
+    /// within its host. See `network/loopback.rs`.
+    pub(super) fn must_await_loopback(&mut self, id: ThreadId) -> bool {
+        let number = self.thread(id).registers.syscall_number();
+        if !self.network.uses_loopback(self.node_index(id)) || !observes_sockets(number) {
+            return false;
+        }
+
+        self.flush_sockets();
+        if self.thread(id).has_awaited_loopback {
+            // Further data is newer than the call. Waiting for it too could starve the thread.
+            self.network.has_loopback_error()
+        } else {
+            self.update_network(Network::has_loopback_traffic)
+        }
     }
 
     fn apply_network_actions(&mut self) {

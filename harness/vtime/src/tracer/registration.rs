@@ -95,6 +95,7 @@ impl World {
             registers,
             at_syscall_entry: false,
             pass_next_syscall: false,
+            has_awaited_loopback: false,
             bytes_written: 0,
             deadline_ns: None,
             watched_fds: Vec::new(),

@@ -59,6 +59,8 @@ pub(crate) struct Thread {
     pub(crate) at_syscall_entry: bool,
     /// Whether to pass the next intercepted system call straight to the kernel.
     pub(crate) pass_next_syscall: bool,
+    /// Whether the thread is about to repeat a call that has waited for traffic within its host.
+    pub(crate) has_awaited_loopback: bool,
     /// Bytes transferred so far, if the current system call is split into chunks.
     pub(crate) bytes_written: u64,
     /// Deadline of the current wait, in virtual time.
@@ -162,6 +164,8 @@ pub(crate) enum WaitReason {
     Signal,
     /// Waiting for the global clock to catch up with the process's local time.
     GlobalClock,
+    /// The thread has been rewound, and repeats its system call at its deadline.
+    Postponed,
     /// Waiting for a sync to complete.
     Disk,
     /// Waiting for the given `vfork` child to exec or exit.

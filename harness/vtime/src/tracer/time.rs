@@ -296,6 +296,7 @@ impl World {
             wake_slot: if may_defer_wake { WAKE_SLOT_OPEN } else { 0 },
             is_read_blocked: false,
             trap_reads: process.needs_injected_polls || self.network.must_trap_reads(process.node),
+            trap_calls: self.network.uses_loopback(process.node),
             pid: page_id(process.tid),
             tid: page_id(thread.tid),
         }

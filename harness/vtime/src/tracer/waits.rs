@@ -102,7 +102,7 @@ impl World {
                 self.complete_wait(id, result);
             }
             WaitReason::Signal => self.complete_wait(id, -i64::from(libc::EAGAIN)),
-            WaitReason::GlobalClock | WaitReason::Disk => {
+            WaitReason::GlobalClock | WaitReason::Postponed | WaitReason::Disk => {
                 self.make_ready(id, ResumeAction::Continue);
             }
             WaitReason::Kernel => self.retry_blocked_call(id),

@@ -12,6 +12,7 @@
 .set TRAPS_READS, 0x1c
 .set OTHERS, 0x1d
 .set CALLS, 0x1e
+.set TRAPS_CALLS, 0x29
 .set BASES, 0x40
 .set STEP_NS, 1000
 .set FREE_READS, 900
@@ -174,6 +175,8 @@ free_call:
 
 // Counts the call. Traps past the time limit, and at every 256th call, so that others can run.
 .macro count_call
+    ldrb w9, [x16, #TRAPS_CALLS]
+    cbnz w9, trap
     ldp x9, x10, [x16, #LOCAL]
     cmp x9, x10
     b.hi trap

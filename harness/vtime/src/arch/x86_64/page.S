@@ -22,6 +22,7 @@
 .set CALLS, 0x2001e
 .set WAKE_SLOT, 0x20020
 .set READ_BLOCKS, 0x20028
+.set TRAPS_CALLS, 0x20029
 .set BASES, 0x20040
 .set STEP_NS, 1000
 .set FREE_READS, 900
@@ -193,6 +194,8 @@ free_call:
 
 # Counts the call. Traps if the time is past LIMIT, and at every 256th call, so that others can run.
 .macro count_call
+    cmp byte ptr [TRAPS_CALLS], 0
+    jne trap
     mov rcx, [LOCAL]
     cmp rcx, [LIMIT]
     ja trap

@@ -137,7 +137,9 @@ impl Debugger {
         }
 
         match tasks.wait_reason(id) {
-            None | Some(WaitReason::GlobalClock | WaitReason::Kernel) => Activity::Running,
+            None | Some(WaitReason::GlobalClock | WaitReason::Postponed | WaitReason::Kernel) => {
+                Activity::Running
+            }
             Some(WaitReason::Futex) if tasks.thread(id).deadline_ns.is_none() => Activity::Blocked,
             Some(_) => Activity::Waiting,
         }

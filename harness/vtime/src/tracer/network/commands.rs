@@ -113,8 +113,13 @@ impl Network {
         self.report(server, SocketEvent::Accepted(connection));
 
         // Within a host, the client is connected by the time that the server can accept it.
+        let client = End::client(connection);
         if self.is_local(server, from.ip()) {
-            self.establish(End::client(connection));
+            self.add_loopback_end(server, End::server(connection));
+            self.establish(client);
+        } else if let Some(state) = self.ends.get(&client) {
+            // The caller may have taken a loopback address to mean another host.
+            self.loopback_ends.remove(&(state.node, client));
         }
     }
 
@@ -200,7 +205,7 @@ impl Network {
                 let _ = stream.shutdown(std::net::Shutdown::Write);
                 self.actions.push_back(Action::Wake(node));
             }
-            if state.outbox.is_empty() && state.is_released {
+            if state.outbox.is_empty() && state.is_released && !state.is_reset_pending {
                 self.close_end(end);
                 return;
             }
@@ -231,7 +236,7 @@ impl Network {
     /// Closes an end so that the program gets `ECONNRESET`. The kernel reports that error only if
     /// the tracer leaves data unread, so one byte is first sent from the program's socket. If the
     /// socket cannot be found, the program reads EOF instead.
-    fn reset(&mut self, end: End) {
+    pub(super) fn reset(&mut self, end: End) {
         let Some(state) = self.ends.get_mut(&end) else {
             return;
         };
@@ -244,6 +249,9 @@ impl Network {
                 owner,
                 stream,
             });
+        } else if self.loopback_ends.contains(&(state.node, end)) {
+            state.is_reset_pending = true;
+            return;
         }
         self.close_end(end);
     }

@@ -25,6 +25,27 @@ impl Network {
             return;
         }
 
+        self.find_readable_sockets();
+        for end in std::mem::take(&mut self.readable) {
+            if self
+                .ends
+                .get(&end)
+                .is_some_and(|state| state.is_reset_pending)
+            {
+                self.reset(end);
+                continue;
+            }
+            self.report_timeouts(end);
+            let is_throttled = self.ends.get(&end).is_some_and(|state| state.is_throttled);
+            let may_have_more = is_throttled || self.read_end_repeatedly(end);
+            if may_have_more {
+                self.readable.insert(end);
+            }
+        }
+    }
+
+    /// Updates the set of readable ends, and handles closed listeners and new datagrams.
+    pub(super) fn find_readable_sockets(&mut self) {
         let mut has_closed_listener = false;
         let mut has_datagrams = false;
         let mut ready = [EpollEvent::empty(); 64];
@@ -49,15 +70,6 @@ impl Network {
         }
         if has_datagrams {
             self.collect_datagrams();
-        }
-
-        for end in std::mem::take(&mut self.readable) {
-            self.report_timeouts(end);
-            let is_throttled = self.ends.get(&end).is_some_and(|state| state.is_throttled);
-            let may_have_more = is_throttled || self.read_end_repeatedly(end);
-            if may_have_more {
-                self.readable.insert(end);
-            }
         }
     }
 

@@ -14,12 +14,13 @@
 //!   the tracer drains them.
 //!
 //! `commands` executes the caller's commands, and `events` collects what programs have sent.
-//! `datagrams` has the sockets without connections. `tables` looks up and registers sockets for the
-//! system calls, which are in `syscalls::net`.
+//! `datagrams` has the sockets without connections, and `loopback` the connections within a host.
+//! `tables` looks up and registers sockets for the system calls, which are in `syscalls::net`.
 
 mod commands;
 mod datagrams;
 mod events;
+mod loopback;
 mod socket;
 mod tables;
 mod unix_names;
@@ -76,6 +77,8 @@ pub(crate) struct Network {
     udp_ports: BTreeSet<(usize, u16)>,
     listeners: Vec<Listener>,
     ends: BTreeMap<End, TracerEnd>,
+    /// The ends whose peer is on the same host, each after its node.
+    loopback_ends: BTreeSet<(usize, End)>,
     unix_names: UnixNames,
     /// Whether bytes were moved after the last check for threads to wake, so that time must not
     /// advance before the next `World::run`.
@@ -202,6 +205,9 @@ pub(crate) struct TracerEnd {
     outbox: VecDeque<u8>,
     is_shut_down: bool,
     is_released: bool,
+    /// Whether a reset from the same host has arrived before the program has accepted the
+    /// connection.
+    is_reset_pending: bool,
     is_throttled: bool,
     is_congested: bool,
     has_seen_eof: bool,
@@ -439,7 +445,9 @@ impl Network {
     fn remove_end(&mut self, end: End) -> Option<TracerEnd> {
         self.readable.remove(&end);
         self.backlogged.remove(&end);
-        self.ends.remove(&end)
+        let state = self.ends.remove(&end)?;
+        self.loopback_ends.remove(&(state.node, end));
+        Some(state)
     }
 }
 

@@ -217,7 +217,10 @@ impl World {
                 self.make_ready(id, ResumeAction::Continue);
                 return;
             }
-            WaitReason::GlobalClock | WaitReason::Disk | WaitReason::Vfork(_) => return,
+            WaitReason::GlobalClock
+            | WaitReason::Postponed
+            | WaitReason::Disk
+            | WaitReason::Vfork(_) => return,
         };
 
         let blocked = routing::effective_signal_mask(&self.tasks, id);

@@ -119,6 +119,7 @@ fn to_virtual(world: &World, call: &Syscall, id: i32) -> i32 {
 
 pub(super) fn ioctl(world: &mut World, call: &Syscall) -> SyscallAction {
     match u64::from(call.args[1] as u32) {
+        libc::FIONREAD => SyscallAction::PassThrough,
         libc::SIOCGIFNAME..libc::SIOCSIFTXQLEN => net::ioctl(world, call),
         _ => unclassified(world, call),
     }

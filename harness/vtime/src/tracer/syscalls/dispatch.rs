@@ -109,6 +109,15 @@ fn choose_action(world: &mut World, call: &Syscall, row: &Row) -> SyscallAction 
     }
 }
 
+/// Returns whether the result of a system call can depend on what has arrived at a socket.
+pub(crate) fn observes_sockets(number: i64) -> bool {
+    let is_socket_call = matches!(
+        table::row(number).handler,
+        Handler::Poll(_) | Handler::Receive(_) | Handler::Socket(_)
+    );
+    is_socket_call || number == libc::SYS_ioctl
+}
+
 /// Rewrites the output of a completed `stat` or `statfs` call with virtual values.
 pub(crate) fn rewrite_metadata(world: &mut World, id: ThreadId) {
     let call = read_call(world, id, true);

@@ -58,7 +58,7 @@ use crate::tracer::fields::read_u64;
 use crate::tracer::state::{Fixups, Thread, ThreadId, WaitReason};
 pub(crate) use aio::complete_requests;
 pub(crate) use condition::Features;
-pub(crate) use dispatch::{dispatch, rewrite_metadata};
+pub(crate) use dispatch::{dispatch, observes_sockets, rewrite_metadata};
 use paths::PathArg;
 
 /// The action to take for a trapped system call.

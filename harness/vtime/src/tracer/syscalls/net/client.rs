@@ -21,6 +21,8 @@ pub(super) fn connect(world: &mut World, call: &Syscall, mut target: Target) -> 
         SocketState::Fresh => {}
         SocketState::Failed(0) => replace_socket(world, call, &mut target)?,
         SocketState::Failed(errno) => {
+            // Within a host, a refusal takes no time, and the program may try again at once.
+            world.charge_empty_poll(call.thread);
             target.socket.state = SocketState::Failed(0);
             target.save(world);
             return Err(errno);
@@ -56,6 +58,9 @@ pub(super) fn connect(world: &mut World, call: &Syscall, mut target: Target) -> 
     world
         .network
         .add_client_end(end, target.node, (stream, target.owner), plug_bytes);
+    if world.network.is_local(target.node, to.ip()) {
+        world.network.add_loopback_end(target.node, end);
+    }
 
     target.socket.local = Some(from);
     target.socket.peer = Some(to);

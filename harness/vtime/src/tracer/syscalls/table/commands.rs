@@ -59,6 +59,11 @@ const DETERMINISTIC_IOCTL: Condition = Any(&[
     All(&[
         AtLeast(1, libc::TCGETS as u32),
         Not(&AtLeast(1, libc::FIOQSIZE as u32)),
+        // This one may have to wait for the traffic within a host.
+        Not(&All(&[
+            Condition::OnNetwork,
+            Equals(1, libc::FIONREAD as i32),
+        ])),
     ]),
     OneOf(
         1,
