@@ -4,8 +4,11 @@
 //! - `vdso`: locates the vDSO functions that would read clocks without the tracer noticing.
 //! - `page`: the clock page, which replaces those functions.
 //! - `sites`: system call sites that are patched to avoid a ptrace stop.
+//! - `elf`, `pclntab`: read executables, and the function table of Go.
 
+mod elf;
 pub(crate) mod page;
+mod pclntab;
 pub(crate) mod sites;
 pub(crate) mod stack;
 pub(crate) mod sync_sites;

@@ -5,10 +5,10 @@
 
 use std::collections::BTreeSet;
 
-use super::pclntab::{Instructions, Module};
 use super::{Image, SyncSites, has_prefix};
 use crate::arch::Operation;
 use crate::arch::exploration::find_operations;
+use crate::image::pclntab::{Instructions, Module};
 use crate::switch::SwitchPoint;
 
 /// The prefixes of the functions that synchronize.

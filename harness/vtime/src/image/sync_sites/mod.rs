@@ -1,32 +1,25 @@
 //! Finds the synchronization operations in an executable. It needs no debugging information, and
 //! no symbols other than those that the program itself needs.
 //!
-//! - `go`, `pclntab`: Go's channels, locks and atomics.
+//! - `go`: Go's channels, locks and atomics.
 //! - `native`: those of C, C++ and Rust.
 //!
 //! The file is untrusted. Every search takes time linear in its size.
 
 mod go;
 mod native;
-mod pclntab;
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use object::read::elf::ElfFile64;
-use object::{LittleEndian, Object, ObjectSegment};
+use object::Object;
 
+use super::elf::{Image, name_at};
 use crate::arch::{BREAKPOINT, exploration};
 use crate::switch::SwitchPoint;
 
 /// Limit on the sites of one executable.
 const MAX_SITES: usize = 50_000;
-
-/// Limit on the loadable segments. Linkers create about four.
-const MAX_SEGMENTS: usize = 16;
-
-/// The length at which a name is cut off.
-const MAX_NAME_BYTES: usize = 400;
 
 /// The synchronization operations of an executable. All addresses are those at link time.
 #[derive(Debug, Default)]
@@ -96,44 +89,6 @@ impl SyncSites {
             self.sites.insert(address, Site { original, point });
         }
     }
-}
-
-/// An executable, read by address.
-struct Image<'a> {
-    file: ElfFile64<'a, LittleEndian>,
-    /// The address and the contents of each loadable segment.
-    segments: Vec<(u64, &'a [u8])>,
-}
-
-impl<'a> Image<'a> {
-    fn parse(bytes: &'a [u8]) -> Option<Self> {
-        let file = ElfFile64::parse(bytes).ok()?;
-        let mut segments = Vec::new();
-        for segment in file.segments().take(MAX_SEGMENTS) {
-            segments.push((segment.address(), segment.data().ok()?));
-        }
-        Some(Self { file, segments })
-    }
-
-    /// Returns the bytes from `address` to the end of its segment.
-    fn tail(&self, address: u64) -> Option<&'a [u8]> {
-        self.segments.iter().find_map(|(start, bytes)| {
-            let tail = bytes.get(address.checked_sub(*start)? as usize..)?;
-            (!tail.is_empty()).then_some(tail)
-        })
-    }
-
-    fn array<const N: usize>(&self, address: u64) -> Option<[u8; N]> {
-        self.tail(address)?.first_chunk().copied()
-    }
-}
-
-/// Returns the start of the NUL-terminated string at `offset`.
-fn name_at(table: &[u8], offset: usize) -> Option<&[u8]> {
-    let tail = table.get(offset..)?;
-    tail[..tail.len().min(MAX_NAME_BYTES)]
-        .split(|byte| *byte == 0)
-        .next()
 }
 
 fn has_prefix(name: &[u8], prefixes: &[&str]) -> bool {

@@ -1,6 +1,6 @@
 //! Reads the function table of Go 1.18 and later. See `runtime/symtab.go` for the format.
 
-use super::{Image, name_at};
+use super::elf::{Image, name_at};
 
 /// The indices of the words in `runtime.moduledata` that both formats share.
 const NAMES_WORD: usize = 1;
