@@ -23,6 +23,8 @@ const DENIED_CALL: &str = "the sandbox denies some system calls, such as io_urin
 const ONE_CPU: &str = "virtual time runs one thread at a time, on one CPU. If the test needs \
     parallel threads, try --time real";
 const MAX_DENIALS: usize = 3;
+/// The virtual time of a program's work from which the report of a failure mentions it.
+const NOTABLE_CHARGE_NS: u64 = 100_000_000;
 
 /// A run whose programs have ended, and whose files are still in place.
 pub(super) struct EndedRun<'a> {
@@ -84,6 +86,7 @@ impl EndedRun<'_> {
             ));
         }
         hints.extend(self.clock_hint().map(str::to_owned));
+        hints.extend(self.charge_hint());
         hints.extend(self.traffic_hint());
         if self.may_need_parallelism() {
             hints.push(ONE_CPU.to_owned());
@@ -102,6 +105,25 @@ impl EndedRun<'_> {
             && !self.spec.settings.trust.is_graded()
             && self.checks_verdict() == Verdict::Invalid
             && anomalies.all(|anomaly| anomaly.kind == AnomalyKind::WrongExit)
+    }
+
+    /// Says how much virtual time the busiest program was charged, which can explain a timeout.
+    fn charge_hint(&self) -> Option<String> {
+        let Host::Virtual(world, _) = self.host else {
+            return None;
+        };
+        let ids = &self.spec.plan.layout.ids;
+        let busiest = (0..ids.len()).max_by_key(|&node| world.charged_ns(node))?;
+        let charged_ns = world.charged_ns(busiest);
+        (charged_ns >= NOTABLE_CHARGE_NS).then(|| {
+            format!(
+                "{} was charged {:.1} s of virtual time for its work and its polling, in a run of \
+                 {:.1} s",
+                ids[busiest],
+                charged_ns as f64 / 1e9,
+                world.now_ns() as f64 / 1e9
+            )
+        })
     }
 
     /// Points out traffic that is too light for a storm, but can make a run reach its limits.

@@ -20,8 +20,9 @@ const WEAK_ISOLATION: &str = "isolation is weaker in real time, because the prog
 /// Maximum number of nodes that a diagnostic names.
 const MAX_LISTED_NODES: usize = 3;
 
-/// The longest step of time for a busy test, which has no server to keep waiting.
-const MAX_TEST_CHARGE_NS: u64 = 25_000_000;
+/// The value of [`Settings::spin_after_ns`] without nodes. A node that never rests is waiting for
+/// its next message, but a test may have that much work to do.
+const TEST_SPIN_AFTER_NS: u64 = 10_000_000_000;
 
 /// The clock that a run actually uses.
 pub(super) enum SelectedClock {
@@ -69,7 +70,7 @@ pub(super) fn select_clock(
         ..Settings::default()
     };
     if plan.layout.node_count == 0 {
-        settings.max_charge_ns = MAX_TEST_CHARGE_NS;
+        settings.spin_after_ns = TEST_SPIN_AFTER_NS;
     }
 
     match World::new(settings, plan.layout.ids.len()) {

@@ -54,13 +54,8 @@ fn assert_result(env: &TestEnv, args: &str, verdict: &str, determinism: &str) {
             continue;
         }
 
-        // The fixtures do loop, for example around Go's collector.
-        for warning in run["warnings"].as_array().into_iter().flatten() {
-            assert!(
-                warning.to_string().contains("constantly busy"),
-                "{args}: {warning}"
-            );
-        }
+        let warning = &run["warnings"][0];
+        assert!(warning.is_null(), "{args}: {warning}");
 
         let checks = run["checks"].as_array().expect("checks");
         let replay = checks

@@ -41,9 +41,9 @@ pub struct Settings {
     /// Maximum time, in nanoseconds, that a process that never blocks may run ahead of the world's
     /// clock.
     pub lookahead_ns: TimeNs,
-    /// The longest step in which time passes for a busy process. Its input and its timers can be
-    /// this late.
-    pub max_charge_ns: TimeNs,
+    /// The time after which a process that hardly rests counts as busy-waiting. Its polls, clock
+    /// reads and system calls then take longer, so that fewer of them have to be simulated.
+    pub spin_after_ns: TimeNs,
     /// Whether to start nodes at least a millisecond apart, and to give each node's clocks a seeded
     /// offset below a microsecond. Otherwise, programs that seed a generator from the clock all get
     /// the same seed.
@@ -71,7 +71,7 @@ impl Default for Settings {
             visible_cpus: 1,
             force_injected_polls: false,
             lookahead_ns: 1_000_000,
-            max_charge_ns: 1_000_000,
+            spin_after_ns: 50_000_000,
             stagger_nodes: false,
             disks: None,
             watches_events: false,

@@ -67,6 +67,7 @@ impl World {
     }
 
     unreachable_methods! {
+        fn charged_ns(usize) -> u64;
         fn stats() -> Stats;
         fn holds_file_lock(usize) -> bool;
         fn timeouts_s() -> &BTreeSet<u64>;

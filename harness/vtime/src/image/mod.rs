@@ -5,8 +5,10 @@
 //! - `page`: the clock page, which replaces those functions.
 //! - `sites`: system call sites that are patched to avoid a ptrace stop.
 //! - `elf`, `pclntab`: read executables, and the function table of Go.
+//! - `go_heap`: locates the count of a Go program's allocations.
 
 mod elf;
+pub(crate) mod go_heap;
 pub(crate) mod page;
 mod pclntab;
 pub(crate) mod sites;

@@ -2,7 +2,7 @@
 //! calls (see `sites`) without a ptrace stop.
 //!
 //! Clock reads would otherwise cause two thirds of all stops. The vDSO functions are redirected to
-//! code in this page, which advances the process's time by 1 µs and returns it. The tracer reads
+//! code in this page, which advances the process's time a little and returns it. The tracer reads
 //! the time at each stop and writes it back when it has changed. Layout:
 //!
 //! | offset | contents |
@@ -16,6 +16,9 @@
 //! | 0x020 | address of a deferred futex wake-up (x86-64 only) |
 //! | 0x028 | flag that the `read` which is about to trap would block (x86-64 only) |
 //! | 0x029 | flag that forces polls, reads and yields to trap |
+//! | 0x02a | flag that the process is busy-waiting |
+//! | 0x02b | flag that the thread does nothing but read clocks |
+//! | 0x030 | address of Go's heap counter, and its limit for clock reads (x86-64 only) |
 //! | 0x040 | [`CLOCK_OFFSETS`]: offsets of clocks 0 to 11 from the process's time |
 //! | 0x100 | [`RANDOM_U32`]: the replacement for `std::random_device` |
 //! | 0x200 | code, from the architecture's `page.S` |
@@ -84,10 +87,18 @@ pub(crate) struct PageState {
     pub(crate) wake_slot: u64,
     /// Whether the page has passed a `read` on to the tracer because it would block.
     pub(crate) is_read_blocked: bool,
+    /// Whether yields and empty `poll` calls count toward `empty_polls`.
+    pub(crate) is_spinning: bool,
+    /// Whether clock reads take the time of `loop_read_cost_ns`.
+    pub(crate) is_in_clock_loop: bool,
+    /// The address of the count of bytes that a Go program has allocated, or 0.
+    pub(crate) counter_address: u64,
+    /// The count above which clock reads trap.
+    pub(crate) counter_limit: u64,
 }
 
 /// Size of a serialized [`PageState`].
-pub(crate) const STATE_BYTES: usize = 42;
+pub(crate) const STATE_BYTES: usize = 64;
 
 impl PageState {
     /// Takes the fields that the page's code changes from a serialized state.
@@ -117,6 +128,10 @@ impl PageState {
         bytes[32..40].copy_from_slice(&self.wake_slot.to_le_bytes());
         bytes[40] = u8::from(self.is_read_blocked);
         bytes[41] = u8::from(self.trap_calls);
+        bytes[42] = u8::from(self.is_spinning);
+        bytes[43] = u8::from(self.is_in_clock_loop);
+        bytes[48..56].copy_from_slice(&self.counter_address.to_le_bytes());
+        bytes[56..].copy_from_slice(&self.counter_limit.to_le_bytes());
         bytes
     }
 }
@@ -140,7 +155,7 @@ pub(crate) fn build(state: PageState, clock_offsets: &[u64; 12]) -> Box<[u8; INI
 pub(crate) fn entry_point(function: VdsoFunction) -> u64 {
     let offset = match function {
         VdsoFunction::ClockGettime => 0x00,
-        VdsoFunction::Gettimeofday => 0xa0,
+        VdsoFunction::Gettimeofday => 0xb0,
         VdsoFunction::Time => 0x128,
         VdsoFunction::Getcpu => 0x180,
         VdsoFunction::ClockGetres => 0x1a0,

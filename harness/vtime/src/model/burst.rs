@@ -12,9 +12,10 @@ use crate::command::TimeNs;
 const FREE_CALLS: u64 = 10_000;
 /// The length of a time slice, in futex calls or in other calls that are not free.
 const SLICE_CALLS: u64 = 200;
-/// The initial cost of a call that is not free. It doubles after every [`FREE_CALLS`] calls.
-const CALL_COST_NS: TimeNs = 200;
-const MAX_DOUBLINGS: u64 = 5;
+/// The cost of a call that is not free.
+const CALL_COST_NS: TimeNs = 500;
+/// The same cost in a process that is busy-waiting.
+const SPINNING_CALL_COST_NS: TimeNs = 5_000;
 /// The number of consecutive lookups of known paths after which a thread is polling for a file.
 const FREE_REPEATS: u32 = 100;
 /// The maximum number of known paths. Adding one more clears the set.
@@ -33,6 +34,11 @@ pub(crate) struct Burst {
     pub(crate) suspended_ns: TimeNs,
     /// The number of times that the current call was woken and blocked again.
     pub(crate) futile_retries: u32,
+    /// The number of times that clock reads have used up the lookahead since any other call
+    /// trapped.
+    pub(crate) clock_slices: u64,
+    /// The time that has passed since the other threads of the process last got a turn.
+    pub(crate) held_ns: TimeNs,
     charged_calls: u64,
     paths: BTreeSet<Vec<u8>>,
     repeats: u32,
@@ -40,17 +46,26 @@ pub(crate) struct Burst {
 
 impl Burst {
     /// Returns the cost of the current time slice if it is used up, and starts another.
-    pub(crate) fn end_slice(&mut self) -> Option<TimeNs> {
+    pub(crate) fn end_slice(&mut self, is_spinning: bool) -> Option<TimeNs> {
         let uncharged_calls = self.calls.saturating_sub(FREE_CALLS + self.charged_calls);
         let calls = uncharged_calls.max(self.futex_calls);
         if calls < SLICE_CALLS {
             return None;
         }
 
-        let doublings = (self.charged_calls / FREE_CALLS).min(MAX_DOUBLINGS);
         self.charged_calls += uncharged_calls;
         self.futex_calls = 0;
-        Some((calls * CALL_COST_NS) << doublings)
+        let cost_ns = if is_spinning {
+            SPINNING_CALL_COST_NS
+        } else {
+            CALL_COST_NS
+        };
+        Some(calls * cost_ns)
+    }
+
+    /// Returns whether the thread has spent a whole time slice on nothing but clock reads.
+    pub(crate) fn is_in_clock_loop(&self) -> bool {
+        self.clock_slices > 1
     }
 
     /// Records a lookup of `path`, and returns whether it counts as an empty poll.
@@ -84,10 +99,10 @@ mod tests {
             calls: FREE_CALLS,
             ..Burst::default()
         };
-        assert_eq!(burst.end_slice(), None);
+        assert_eq!(burst.end_slice(false), None);
         burst.calls += SLICE_CALLS;
-        assert_eq!(burst.end_slice(), Some(40_000));
-        assert_eq!(burst.end_slice(), None);
+        assert_eq!(burst.end_slice(false), Some(100_000));
+        assert_eq!(burst.end_slice(false), None);
 
         for module in 0..1000_u32 {
             assert!(!burst.record_lookup(b"lib"));

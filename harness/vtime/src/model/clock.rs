@@ -11,7 +11,7 @@ pub(crate) const MONOTONIC_START_NS: u64 = 1_000_000_000_000;
 /// The resolution of the time at which a process starts to run, and at which its output appears.
 pub(crate) const RESOLUTION_NS: TimeNs = 1_000;
 
-/// The number of cheap clock reads in a row after which a process counts as busy-waiting.
+/// The number of clock reads in a row that are nearly free.
 const FREE_READS: TimeNs = 900;
 
 /// Timed waits end at a multiple of this time, which is Linux's default timer slack.
@@ -35,6 +35,16 @@ pub(crate) fn read_cost_ns(id: i32, local_ns: TimeNs) -> TimeNs {
         1
     } else {
         RESOLUTION_NS
+    }
+}
+
+/// Like [`read_cost_ns`], in a loop that does nothing but read clocks. The time of day takes the
+/// shortest step that changes a floating-point timestamp.
+pub(crate) fn loop_read_cost_ns(id: i32) -> TimeNs {
+    if id == libc::CLOCK_MONOTONIC {
+        128
+    } else {
+        256
     }
 }
 

@@ -1,37 +1,34 @@
-//! Makes time pass for a process whose threads keep each other busy.
+//! Makes work take about as long as it does on a slow real machine.
 //!
-//! A test may run a client as fast as it can until some seconds have passed. If computation were
-//! free, that would never end. Work is measured by what a replay repeats exactly: wake-ups of
-//! threads, and reads of the clock. It fills a leaky bucket, which waiting drains. The cost of work
-//! grows with the level of that bucket, so a short computation stays about as fast as on a real
-//! machine, and an endless one needs few steps per second.
+//! A test may run a client as fast as it can until some seconds have passed. If work were free,
+//! that would never end. CPU time differs between runs, so work is measured by what a replay
+//! repeats exactly: wake-ups of threads, and the memory that Go allocates. Each has a fixed price.
+//!
+//! A process pays from a token bucket that waiting refills. The work of a program that mostly waits
+//! therefore takes no time, and an added print changes nothing.
 
 use super::clock::RESOLUTION_NS;
-use super::poll_backoff::MAX_POLL_COST_NS;
 use crate::command::TimeNs;
 
-/// The work of one wake-up. The unit is a read of the clock.
-pub(crate) const WAKEUP_WORK: u64 = 4;
-/// The level up to which work is free.
-const FREE_LEVEL: u64 = 10_000;
-/// The rise of the level that makes each unit one microsecond more expensive.
-const LEVEL_PER_US: u64 = 1_000;
-const MAX_UNIT_COST_US: u64 = 128;
-/// The idle time that drains one unit.
-const DRAIN_NS: TimeNs = 5_000;
-/// The length of a single wait that halves the level.
-const HALF_LIFE_NS: TimeNs = 1_000_000;
+/// The price of blocking a thread and waking it again.
+pub(crate) const WAKEUP_NS: TimeNs = 4_000;
+
+/// The capacity of the bucket.
+const MAX_FREE_NS: TimeNs = 10_000_000;
+/// The idle time that pays for one nanosecond of work.
+const IDLE_NS_PER_FREE_NS: TimeNs = 10;
 
 /// The recent work of one process.
 #[derive(Debug, Default)]
 pub(crate) struct Load {
-    level: u64,
-    /// The time of the clock reads and polls in the clock page since the last charge.
-    pub(crate) page_ns: TimeNs,
-    /// The process's number of empty polls at the last charge.
-    empty_polls: u32,
-    /// The sum of the charges that the program itself has caused.
-    pub(crate) total_ns: TimeNs,
+    /// The part of [`MAX_FREE_NS`] that has been used.
+    spent_ns: TimeNs,
+    /// The recent excess of the process's CPU time over its idle time.
+    busy_ns: TimeNs,
+    /// The CPU time at the last call of [`Self::update`].
+    cpu_ns: TimeNs,
+    /// Whether the process counts as busy-waiting. See [`crate::Settings::spin_after_ns`].
+    pub(crate) is_spinning: bool,
     /// The time before which no thread of the process runs.
     pub(crate) busy_until_ns: TimeNs,
 }
@@ -39,35 +36,23 @@ pub(crate) struct Load {
 impl Load {
     /// Records that no thread of the process had anything to do for this long.
     pub(crate) fn on_idle(&mut self, idle_ns: TimeNs) {
-        let halvings = (idle_ns / HALF_LIFE_NS).min(63);
-        self.level = (self.level >> halvings).saturating_sub(idle_ns / DRAIN_NS);
+        self.spent_ns = self.spent_ns.saturating_sub(idle_ns / IDLE_NS_PER_FREE_NS);
+        self.busy_ns = self.busy_ns.saturating_sub(idle_ns);
+        self.is_spinning &= self.busy_ns > 0;
     }
 
-    fn unit_cost_us(&self) -> u64 {
-        self.level.saturating_sub(FREE_LEVEL).div_ceil(LEVEL_PER_US)
+    /// Returns the part of `price_ns` that the bucket does not cover, in whole microseconds.
+    pub(crate) fn charge(&mut self, price_ns: TimeNs) -> TimeNs {
+        let free_ns = price_ns.min(MAX_FREE_NS - self.spent_ns);
+        self.spent_ns += free_ns;
+        (price_ns - free_ns).next_multiple_of(RESOLUTION_NS)
     }
 
-    /// Returns a lower bound on the clock reads since the last call, given the process's state.
-    ///
-    /// A read adds a nanosecond, or leads into the next microsecond. See `read_cost_ns`.
-    pub(crate) fn take_reads(&mut self, local_ns: TimeNs, empty_polls: u32) -> u64 {
-        let start_ns = local_ns.saturating_sub(std::mem::take(&mut self.page_ns));
-        let cheap_reads = (local_ns % RESOLUTION_NS).saturating_sub(start_ns % RESOLUTION_NS);
-        let steps = local_ns / RESOLUTION_NS - start_ns / RESOLUTION_NS;
-
-        // Polls have a cost of their own.
-        let polls = u64::from(empty_polls.abs_diff(self.empty_polls));
-        self.empty_polls = empty_polls;
-        cheap_reads + steps.saturating_sub(polls * MAX_POLL_COST_NS / RESOLUTION_NS)
-    }
-
-    /// Adds `work`, and returns its cost, up to `max_ns`.
-    pub(crate) fn charge(&mut self, work: u64, max_ns: TimeNs) -> TimeNs {
-        // The process can overwrite its clock page.
-        let work = work.min(FREE_LEVEL);
-        let cost_ns = max_ns.min(work * self.unit_cost_us() * RESOLUTION_NS);
-        self.level = (self.level + work).min(FREE_LEVEL + MAX_UNIT_COST_US * LEVEL_PER_US);
-        cost_ns
+    /// Decides whether the process is spinning, given its total virtual CPU time.
+    pub(crate) fn update(&mut self, cpu_ns: TimeNs, spin_after_ns: TimeNs) {
+        self.busy_ns = spin_after_ns.min(self.busy_ns + (cpu_ns - self.cpu_ns));
+        self.cpu_ns = cpu_ns;
+        self.is_spinning |= self.busy_ns == spin_after_ns;
     }
 }
 
@@ -75,30 +60,47 @@ impl Load {
 mod tests {
     use super::*;
 
-    fn wake(load: &mut Load, count: u32) -> TimeNs {
-        (0..count)
-            .map(|_| load.charge(WAKEUP_WORK, TimeNs::MAX))
-            .sum()
-    }
+    const MS: TimeNs = 1_000_000;
 
     #[test]
-    fn work_between_waits_is_free() {
+    fn work_between_long_waits_is_free() {
         let mut load = Load::default();
         for _ in 0..1_000 {
-            assert_eq!(wake(&mut load, 500), 0);
-            load.on_idle(1_000_000);
+            assert_eq!(load.charge(10 * MS), 0);
+            load.on_idle(100 * MS);
         }
     }
 
     #[test]
-    fn cost_grows_up_to_a_limit_and_ends_with_a_wait() {
+    fn price_never_grows() {
         let mut load = Load::default();
-        let first_ns = wake(&mut load, 10_000);
-        assert!(first_ns > 0 && wake(&mut load, 10_000) > 2 * first_ns);
+        load.charge(MAX_FREE_NS);
+        for _ in 0..100_000 {
+            assert_eq!(load.charge(WAKEUP_NS), WAKEUP_NS);
+        }
+    }
 
-        wake(&mut load, 1_000_000);
-        assert_eq!(load.unit_cost_us(), MAX_UNIT_COST_US);
-        load.on_idle(20_000_000);
-        assert_eq!(wake(&mut load, 1_000), 0);
+    #[test]
+    fn short_sleep_pays_for_little_work() {
+        let mut load = Load::default();
+        load.charge(MAX_FREE_NS);
+        load.on_idle(10 * MS);
+        assert_eq!(load.charge(8 * MS), 7 * MS);
+    }
+
+    #[test]
+    fn only_a_process_that_hardly_rests_is_spinning() {
+        let mut load = Load::default();
+        for round in 1..=100 {
+            load.update(round * 40 * MS, 50 * MS);
+            assert!(!load.is_spinning);
+            load.on_idle(40 * MS);
+        }
+
+        load.update(5_000 * MS, 50 * MS);
+        load.on_idle(MS);
+        assert!(load.is_spinning);
+        load.on_idle(50 * MS);
+        assert!(!load.is_spinning);
     }
 }

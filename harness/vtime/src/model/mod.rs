@@ -11,6 +11,7 @@ pub(crate) mod event_names;
 pub(crate) mod files;
 pub(crate) mod footprint;
 pub(crate) mod futex;
+pub(crate) mod go_heap;
 pub(crate) mod go_monitor;
 pub(crate) mod ids;
 pub(crate) mod interfaces;

@@ -1,16 +1,17 @@
 //! Charges virtual time for empty polls, so that busy-waiting advances the clock.
 //!
 //! An empty poll costs 1 µs. The cost doubles after every eight consecutive empty polls, up to 128
-//! µs. This limits the number of polls that a busy-waiting program makes per virtual second, while
-//! a program that yields or polls 1,000 times during real work loses only about 1/8 s. The clock
-//! page implements the same calculation: see `page.S` in `arch`.
+//! µs. This limits the number of polls that a busy-waiting program makes per virtual second. The
+//! clock page implements the same calculation: see `page.S` in `arch`.
+//!
+//! An event loop also polls and yields between its tasks. Those calls count only once its process
+//! is spinning (see `load`).
 
 use super::clock::RESOLUTION_NS;
 use crate::command::TimeNs;
 
 const POLLS_PER_DOUBLING: u32 = 8;
 const MAX_DOUBLINGS: u32 = 7;
-pub(super) const MAX_POLL_COST_NS: TimeNs = RESOLUTION_NS << MAX_DOUBLINGS;
 
 /// The polling state of a process since its last successful poll.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

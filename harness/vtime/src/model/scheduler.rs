@@ -98,6 +98,16 @@ impl<T: Copy + PartialEq> Scheduler<T> {
         self.ready.retain(|entry| entry.thread != thread);
     }
 
+    /// Makes a queued thread the next one to run.
+    pub(crate) fn move_to_front(&mut self, thread: T) {
+        self.remove(thread);
+        let rank = self
+            .ready
+            .front()
+            .map_or(self.current_rank, |first| first.rank);
+        self.ready.push_front(ReadyThread { rank, thread });
+    }
+
     /// Dequeues the next thread among those that satisfy `may_run`.
     pub(crate) fn pick_next(&mut self, may_run: impl Fn(T) -> bool) -> Option<T> {
         let index = self.ready.iter().position(|entry| may_run(entry.thread))?;

@@ -23,6 +23,7 @@ impl World {
         process.page = None;
         process.sites = PatchState::default();
         process.go_runtime = GoRuntime::Unknown;
+        process.heap_counter = None;
         process.instrumentation = Instrumentation::None;
 
         // System calls can be injected only after `execve` has returned.
@@ -49,10 +50,9 @@ impl World {
             );
             return;
         };
-        if self.may_stall()
-            && let Some(entry) = auxiliary_value(&stack, libc::AT_ENTRY)
-        {
-            self.thread_process_mut(id).instrumentation = Instrumentation::Pending { entry };
+        self.thread_process_mut(id).entry = auxiliary_value(&stack, libc::AT_ENTRY).unwrap_or(0);
+        if self.may_stall() {
+            self.thread_process_mut(id).instrumentation = Instrumentation::Pending;
         }
         self.virtualize_vdso_and_cpu(id, &registers, &mut stack);
         self.virtualize_stack(id, &mut stack);
@@ -93,8 +93,7 @@ impl World {
             registers: *registers,
             syscall_address: vdso_address + syscall_offset,
         };
-        let entry = auxiliary_value(stack, libc::AT_ENTRY).unwrap_or(0);
-        self.hide_cpu_features(id, &injector, entry);
+        self.hide_cpu_features(id, &injector, self.thread_process(id).entry);
 
         // Without the clock page, the vDSO stays hidden, so that clock reads trap.
         let is_installed = self.install_clock_page(id, &injector, vdso_address, &vdso);

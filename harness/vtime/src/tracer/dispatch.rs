@@ -19,6 +19,16 @@ const MAX_FUTILE_RETRIES: u32 = 1000;
 /// The duration of that suspension.
 const RETRY_PAUSE_NS: TimeNs = 10_000_000;
 
+/// The time for which a busy thread of Go runs before the others, which is that of a goroutine.
+const GO_SLICE_NS: TimeNs = 10_000_000;
+
+/// The system calls to which the clock page passes a read of the clock.
+const CLOCK_CALLS: [i64; 3] = [
+    libc::SYS_clock_gettime,
+    libc::SYS_gettimeofday,
+    arch::legacy::SYS_time,
+];
+
 impl World {
     /// Runs a thread until it blocks, yields or exits.
     pub(super) fn run_thread(&mut self, id: ThreadId) {
@@ -164,6 +174,10 @@ impl World {
                 self.set_result(id, woken);
                 self.make_ready(id, ResumeAction::Continue);
             }
+            SyscallAction::Return(value) if self.keeps_cpu_after_call(id) => {
+                self.set_result(id, value);
+                self.resume_or_hold(id);
+            }
             SyscallAction::Return(value) => {
                 self.set_result(id, value);
                 self.resume_or_yield(id);
@@ -296,12 +310,24 @@ impl World {
 
     /// Counts a system call, and returns whether it ends the time slice of a busy thread.
     pub(super) fn count_busy_syscall(&mut self, id: ThreadId) -> bool {
+        let spin_after_ns = self.settings.spin_after_ns;
+        let process = self.thread_process_mut(id);
+        process.load.update(process.cpu_ns, spin_after_ns);
+        let is_spinning = process.load.is_spinning;
+        let is_ahead = self.is_ahead(id);
+
         let thread = self.thread_mut(id);
+        let number = thread.registers.syscall_number();
         thread.burst.calls += 1;
-        if thread.registers.syscall_number() == libc::SYS_futex {
+        if number == libc::SYS_futex {
             thread.burst.futex_calls += 1;
         }
-        let Some(cost_ns) = thread.burst.end_slice() else {
+        if !CLOCK_CALLS.contains(&number) {
+            thread.burst.clock_slices = 0;
+        } else if is_ahead {
+            thread.burst.clock_slices += 1;
+        }
+        let Some(cost_ns) = thread.burst.end_slice(is_spinning) else {
             return false;
         };
 
@@ -345,6 +371,28 @@ impl World {
         }
     }
 
+    /// Returns whether the current call is a clock read of Go, within the thread's time slice. The
+    /// collector reads the clock in places where other threads would spin until it goes on.
+    fn keeps_cpu_after_call(&self, id: ThreadId) -> bool {
+        let thread = self.thread(id);
+        self.thread_process(id).heap_counter.is_some()
+            && thread.registers.syscall_number() == libc::SYS_clock_gettime
+            && thread.burst.held_ns < GO_SLICE_NS
+            && !thread.must_yield
+    }
+
+    /// Resumes a thread, if necessary after a wait in which no other thread of its process runs.
+    fn resume_or_hold(&mut self, id: ThreadId) {
+        let is_held = self.try_hold_process(id);
+        if is_held {
+            self.thread_mut(id).burst.held_ns += self.thread_process(id).local_ns - self.now_ns;
+            self.make_ready(id, ResumeAction::Continue);
+            self.scheduler.move_to_front(id);
+        } else {
+            self.resume_thread(id);
+        }
+    }
+
     fn resume_or_yield(&mut self, id: ThreadId) {
         if self.is_ahead(id) {
             self.wait_for_global_clock(id);
@@ -358,6 +406,7 @@ impl World {
     fn wait_for_global_clock(&mut self, id: ThreadId) {
         let local_ns = self.thread_process(id).local_ns;
         self.thread_mut(id).wake_yields = MAX_WAKE_YIELDS;
+        self.thread_mut(id).burst.held_ns = 0;
         self.park(id, WaitReason::GlobalClock, Some(local_ns));
         // Only a busy thread uses enough virtual CPU time for these timers to expire.
         let process = self.thread_process_mut(id);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
+use std::io;
 use std::os::unix::fs::MetadataExt;
 
 use memchr::memmem;
@@ -10,6 +11,7 @@ use object::read::elf::{FileHeader, SectionHeader, Sym};
 use object::{LittleEndian, ReadCache, StringTable};
 
 use crate::arch::page::RANDOM_U32_CODE;
+use crate::image::go_heap::HeapCounterSite;
 use crate::image::page::RANDOM_U32;
 use crate::model::footprint::{ENTRY_BYTES, Footprint};
 use crate::sys::trace::{Tid, poke};
@@ -27,10 +29,15 @@ const MAX_SCAN_BYTES: u64 = 32 << 20;
 /// Limit on the section headers that are read, because the executable is untrusted.
 const MAX_SECTIONS: u32 = 1 << 12;
 
-/// Caches whether an executable uses `std::random_device`, keyed by its device, inode number and
-/// modification time.
+/// Size limit for finding the heap counter of a Go executable.
+const MAX_GO_BYTES: u64 = 400 << 20;
+
+/// Caches facts about executables, keyed by their device, inode number and time of change.
 #[derive(Debug, Default)]
-pub(super) struct ExecutableCache(BTreeMap<(u64, u64, i64), RandomDevice>);
+pub(super) struct ExecutableCache {
+    random_devices: BTreeMap<(u64, u64, i64), RandomDevice>,
+    heap_counters: BTreeMap<(u64, u64, i64), Option<HeapCounterSite>>,
+}
 
 /// The way in which an executable uses `std::random_device`.
 #[derive(Debug, Clone, Copy)]
@@ -85,6 +92,23 @@ impl Import {
 }
 
 impl ExecutableCache {
+    /// Locates the count of allocated bytes in the Go program that `tid` runs.
+    pub(super) fn heap_counter(&mut self, tid: Tid) -> io::Result<Option<HeapCounterSite>> {
+        let path = format!("/proc/{tid}/exe");
+        let metadata = fs::metadata(&path)?;
+        if metadata.len() > MAX_GO_BYTES {
+            return Ok(None);
+        }
+
+        let key = (metadata.dev(), metadata.ino(), metadata.ctime_nsec());
+        if let Some(&known) = self.heap_counters.get(&key) {
+            return Ok(known);
+        }
+        let site = HeapCounterSite::find(&fs::read(path)?);
+        self.heap_counters.insert(key, site);
+        Ok(site)
+    }
+
     /// Binds the `std::random_device` of a new program to the clock page, by turning the import
     /// into a local symbol before the dynamic linker runs. `entry` is the value of `AT_ENTRY`.
     /// Returns `false` if the program still uses the CPU.
@@ -96,7 +120,7 @@ impl ExecutableCache {
 
         let key = (metadata.dev(), metadata.ino(), metadata.mtime());
         let usage = self
-            .0
+            .random_devices
             .entry(key)
             .or_insert_with(|| RandomDevice::scan(&path, metadata.len()));
         match usage {
@@ -176,7 +200,7 @@ pub(super) fn has_section(tid: Tid, name: &[u8]) -> Option<bool> {
 
 impl Footprint for ExecutableCache {
     fn footprint_bytes(&self) -> usize {
-        ENTRY_BYTES * self.0.len()
+        ENTRY_BYTES * (self.random_devices.len() + self.heap_counters.len())
     }
 }
 

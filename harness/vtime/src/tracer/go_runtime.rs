@@ -1,11 +1,14 @@
 //! Spares Go programs the wake-ups in which their runtime has no work: those of the monitor thread
-//! (see `model/go_monitor.rs`), and the early ones of the network poller.
+//! (see `model/go_monitor.rs`), and the early ones of the network poller. Also measures their
+//! work (see `model/go_heap.rs`).
 
 use super::state::{GoRuntime, ThreadId, TimerKey, WaitReason};
 use super::tasks::Tasks;
 use super::{World, executables};
 use crate::command::{SchedulingPolicy, TimeNs};
+use crate::memory::TraceeMemory;
 use crate::model::futex::FutexKey;
+use crate::model::go_heap::HeapCounter;
 use crate::model::go_monitor::{FIRST_SLEEP_NS, GoMonitor};
 use crate::model::timers::Timer;
 
@@ -27,17 +30,40 @@ pub(super) fn nanosleep_deadline_ns(world: &mut World, id: ThreadId, duration_ns
         && duration_ns == FIRST_SLEEP_NS
         && tid != process.tid
     {
-        process.go_runtime = if executables::is_go_program(tid) {
-            GoRuntime::Present(id, GoMonitor::new())
+        if executables::is_go_program(tid) {
+            process.go_runtime = GoRuntime::Present(id, GoMonitor::new());
+            world.thread_process_mut(id).heap_counter = find_heap_counter(world, id);
         } else {
-            GoRuntime::Absent
-        };
+            process.go_runtime = GoRuntime::Absent;
+        }
     }
 
-    let now_ns = process.local_ns;
+    let now_ns = world.thread_process(id).local_ns;
     match as_go_monitor(world, id) {
         Some(monitor) => monitor.on_sleep(now_ns, deadline_ns),
         None => deadline_ns,
+    }
+}
+
+fn find_heap_counter(world: &mut World, id: ThreadId) -> Option<HeapCounter> {
+    let tid = world.thread(id).tid;
+    let result = world.machine.executables.heap_counter(tid);
+    let site = world.failures.check_resources(result)??;
+    let address = world.thread_process(id).entry.wrapping_add(site.offset);
+    // The clock page will read this address.
+    TraceeMemory(tid).read_u64(address)?;
+    Some(HeapCounter::new(address, site.has_race_detector))
+}
+
+/// Returns the price of the memory that a Go program has allocated since the last call.
+pub(super) fn sample_allocations(world: &mut World, id: ThreadId) -> TimeNs {
+    let memory = TraceeMemory(world.thread(id).tid);
+    if let Some(counter) = &mut world.thread_process_mut(id).heap_counter
+        && let Some(total_bytes) = memory.read_u64(counter.address)
+    {
+        counter.sample(total_bytes)
+    } else {
+        0
     }
 }
 

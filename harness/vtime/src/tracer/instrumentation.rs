@@ -28,10 +28,8 @@ pub(crate) enum Instrumentation {
     /// The process gets no breakpoints.
     #[default]
     None,
-    /// The process gets them with its second thread. `entry` is the value of `AT_ENTRY`.
-    Pending {
-        entry: u64,
-    },
+    /// The process gets them with its second thread.
+    Pending,
     Breakpoints(Breakpoints),
     /// The process is Node.js, and these threads have an event loop.
     EventLoops(BTreeSet<Tid>),
@@ -42,7 +40,7 @@ impl Instrumentation {
     pub(super) fn fork(&self) -> Self {
         match self {
             Self::None | Self::EventLoops(_) => Self::None,
-            Self::Pending { entry } => Self::Pending { entry: *entry },
+            Self::Pending => Self::Pending,
             Self::Breakpoints(parent) => {
                 Self::Breakpoints(Breakpoints::new(Rc::clone(&parent.program), parent.bias))
             }

@@ -16,7 +16,7 @@ use crate::sys::trace::Tid;
 pub(crate) struct Machine {
     pub(crate) capabilities: HostCapabilities,
     pub(super) instructions: InstructionEmulator,
-    executables: ExecutableCache,
+    pub(super) executables: ExecutableCache,
     _affinity: AffinityGuard,
     /// Both `ptrace` and the affinity belong to the creating thread.
     _not_send: PhantomData<*const ()>,

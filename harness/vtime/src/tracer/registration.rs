@@ -54,7 +54,9 @@ impl World {
             sites: parent_process.map_or_else(PatchState::default, |parent| parent.sites.clone()),
             page_calls: 0,
             listings: BTreeMap::new(),
+            entry: parent_process.map_or(0, |parent| parent.entry),
             go_runtime: GoRuntime::Unknown,
+            heap_counter: None,
             instrumentation: parent_process
                 .map(|parent| parent.instrumentation.fork())
                 .unwrap_or_default(),

@@ -16,6 +16,7 @@ use crate::model::aio::AioState;
 use crate::model::burst::Burst;
 use crate::model::clock::{NodeClock, RESOLUTION_NS};
 use crate::model::entropy::Entropy;
+use crate::model::go_heap::HeapCounter;
 use crate::model::go_monitor::GoMonitor;
 use crate::model::load::Load;
 use crate::model::poll_backoff::PollBackoff;
@@ -261,7 +262,10 @@ pub(crate) struct Process {
     /// The records of the directories that are being listed, by file descriptor number.
     pub(crate) listings: BTreeMap<i32, Vec<Vec<u8>>>,
     pub(crate) sites: PatchState,
+    /// The address of the program's entry point (`AT_ENTRY`).
+    pub(crate) entry: u64,
     pub(crate) go_runtime: GoRuntime,
+    pub(crate) heap_counter: Option<HeapCounter>,
     pub(crate) instrumentation: Instrumentation,
     pub(crate) entropy: Entropy,
     pub(crate) signal_actions: SignalActions,
@@ -364,6 +368,8 @@ pub(crate) enum TimerKey {
 /// A node: one program and its process tree. The entry persists across restarts.
 #[derive(Default)]
 pub(crate) struct Node {
+    /// The virtual CPU time of all processes that the node has had.
+    pub(crate) cpu_ns: TimeNs,
     /// Number of times that the node has been started.
     pub(crate) start_count: u32,
     /// Number of processes created since the node last started.

@@ -6,17 +6,17 @@ use super::{World, go_runtime};
 use crate::command::TimeNs;
 use crate::image::page::{self, PageState, WAKE_SLOT_OPEN};
 use crate::memory::TraceeMemory;
-use crate::model::clock::{ClockKind, NodeClock, busy_read_jitter_ns, read_cost_ns};
-use crate::model::load::WAKEUP_WORK;
+use crate::model::clock::{
+    ClockKind, NodeClock, RESOLUTION_NS, busy_read_jitter_ns, loop_read_cost_ns, read_cost_ns,
+};
+use crate::model::go_heap::HeapCounter;
+use crate::model::load::WAKEUP_NS;
 use crate::model::timers::{ExpiredTimer, Timer};
 use crate::sys::fd::eventfd_add;
 
 /// Limit on the time in a clock page, which its process can overwrite. It is about two years, so
 /// that sums of times cannot overflow.
 const MAX_PAGE_TIME_NS: TimeNs = 1 << 56;
-
-/// The cost of a process's work from which the result of the run mentions it.
-const NOTABLE_LOAD_NS: TimeNs = 100_000_000;
 
 impl World {
     /// Advances the clock to `time_ns`, unless that is in the past, and fires expired timers.
@@ -109,7 +109,12 @@ impl World {
     /// Charges the thread's process for reading `clock`, and returns its new local time.
     pub(crate) fn read_clock(&mut self, id: ThreadId, clock: i32) -> TimeNs {
         self.charge_load(id, 0);
-        self.charge_time(id, read_cost_ns(clock, self.thread_process(id).local_ns));
+        let cost_ns = if self.is_in_clock_loop(id) {
+            loop_read_cost_ns(clock)
+        } else {
+            read_cost_ns(clock, self.thread_process(id).local_ns)
+        };
+        self.charge_time(id, cost_ns);
         if self.is_ahead(id) {
             self.charge_time(id, busy_read_jitter_ns(self.now_ns));
         }
@@ -122,56 +127,70 @@ impl World {
         let process = self.thread_process_mut(id);
         process.local_ns += ns;
         process.cpu_ns += ns;
+        let node = process.node;
+        self.nodes[node].cpu_ns = self.nodes[node].cpu_ns.saturating_add(ns);
     }
 
-    /// Charges a busy process for `work` and for its clock reads. Call this only at stops that are
-    /// the same in every run. Returns the cost.
-    fn charge_load(&mut self, id: ThreadId, work: u64) -> TimeNs {
-        let max_ns = self.settings.max_charge_ns;
-        let process = self.thread_process_mut(id);
-        let reads = process
-            .load
-            .take_reads(process.local_ns, process.poll_backoff.empty_polls);
-        let cost_ns = process.load.charge(work + reads, max_ns);
-        self.note_load(id, cost_ns);
+    /// Returns the virtual time that the work of a node's processes has taken, in nanoseconds.
+    #[must_use]
+    pub fn charged_ns(&self, node: usize) -> TimeNs {
+        self.nodes[node].cpu_ns
+    }
+
+    /// Returns whether the thread keeps reading clocks, and does not count as busy-waiting.
+    fn is_in_clock_loop(&self, id: ThreadId) -> bool {
+        self.thread(id).burst.is_in_clock_loop() && !self.thread_process(id).load.is_spinning
+    }
+
+    /// Charges a busy process for work with this price, and for its allocations. Call this only at
+    /// stops that are the same in every run. Returns the cost.
+    fn charge_load(&mut self, id: ThreadId, price_ns: TimeNs) -> TimeNs {
+        let total_ns = price_ns + go_runtime::sample_allocations(self, id);
+        let cost_ns = self.thread_process_mut(id).load.charge(total_ns);
         self.charge_time(id, cost_ns);
         cost_ns
     }
 
-    fn note_load(&mut self, id: ThreadId, cost_ns: TimeNs) {
-        let total_ns = &mut self.thread_process_mut(id).load.total_ns;
-        let was_notable = *total_ns >= NOTABLE_LOAD_NS;
-        *total_ns += cost_ns;
-        if !was_notable && *total_ns >= NOTABLE_LOAD_NS {
-            let note = "was constantly busy, so its computation took more and more virtual time. \
-                        If a polling loop made it miss a deadline, let the loop sleep";
-            self.diagnostics
-                .record_note(Some(self.node_index(id)), note);
+    /// Charges a busy process for a thread that blocks.
+    pub(super) fn charge_wait(&mut self, id: ThreadId) {
+        let cost_ns = self.charge_load(id, WAKEUP_NS);
+        if cost_ns > 0 {
+            self.try_hold_process(id);
         }
     }
 
-    /// Charges a busy process for a thread that blocks. Its other threads then wait where they are.
+    /// Keeps all threads of a process where they are until the global clock has caught up with it.
     /// They would otherwise stop at their next clock read, inside the spin locks of their runtime.
-    pub(super) fn charge_wait(&mut self, id: ThreadId) {
-        let cost_ns = self.charge_load(id, WAKEUP_WORK);
+    /// Returns `false` if the process has most of its lookahead left.
+    pub(super) fn try_hold_process(&mut self, id: ThreadId) -> bool {
         let next_ns = self.thread_process(id).event_time_ns();
-        if cost_ns > 0 && next_ns > self.now_ns + self.settings.lookahead_ns / 4 {
-            self.thread_process_mut(id).load.busy_until_ns = next_ns;
-            let key = TimerKey::Busy(self.thread(id).process);
-            self.timers.set(
-                key,
-                Timer {
-                    next_ns,
-                    interval_ns: 0,
-                },
-            );
+        if next_ns <= self.now_ns + self.settings.lookahead_ns / 4 {
+            return false;
         }
+
+        self.thread_process_mut(id).load.busy_until_ns = next_ns;
+        let timer = Timer {
+            next_ns,
+            interval_ns: 0,
+        };
+        self.timers
+            .set(TimerKey::Busy(self.thread(id).process), timer);
+        true
     }
 
     /// Charges virtual time for an empty poll, so that busy-waiting advances the clock.
     pub(crate) fn charge_empty_poll(&mut self, id: ThreadId) {
         let cost_ns = self.thread_process_mut(id).poll_backoff.record_empty_poll();
         self.charge_time(id, cost_ns);
+    }
+
+    /// Charges for a yield or an empty `poll`, which may be a turn of an event loop that has work.
+    pub(crate) fn charge_loop_turn(&mut self, id: ThreadId) {
+        if self.thread_process(id).load.is_spinning {
+            self.charge_empty_poll(id);
+        } else {
+            self.charge_time(id, RESOLUTION_NS);
+        }
     }
 
     /// Returns the clocks of the thread's node.
@@ -244,10 +263,11 @@ impl World {
         let page_ns = page.local_ns.min(MAX_PAGE_TIME_NS);
         let elapsed_ns = page_ns.saturating_sub(process.local_ns);
         process.cpu_ns += elapsed_ns;
-        process.load.page_ns += elapsed_ns;
         // The page's code counts time on the node's clock, without drift. Convert it to world time,
         // so that a drifting clock never reads less than a value that the page already returned.
         process.local_ns += clock.to_world_duration_ns(elapsed_ns);
+        let node = process.node;
+        self.nodes[node].cpu_ns = self.nodes[node].cpu_ns.saturating_add(elapsed_ns);
 
         self.thread_mut(id).burst.calls += u64::from(new_calls);
         if was_open && wake_slot != WAKE_SLOT_OPEN {
@@ -297,6 +317,10 @@ impl World {
             is_read_blocked: false,
             trap_reads: process.needs_injected_polls || self.network.must_trap_reads(process.node),
             trap_calls: self.network.uses_loopback(process.node),
+            is_spinning: process.load.is_spinning,
+            is_in_clock_loop: self.is_in_clock_loop(id),
+            counter_address: process.heap_counter.map_or(0, |counter| counter.address),
+            counter_limit: process.heap_counter.map_or(0, HeapCounter::limit_bytes),
             pid: page_id(process.tid),
             tid: page_id(thread.tid),
         }

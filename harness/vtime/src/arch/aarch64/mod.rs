@@ -61,6 +61,10 @@ pub(crate) mod exploration {
         Vec::new()
     }
 
+    pub(crate) fn find_atomic_counter(_code: &[u8], _address: u64) -> Option<u64> {
+        None
+    }
+
     pub(crate) fn plt_slot(_code: &[u8], _address: u64) -> Option<u64> {
         None
     }

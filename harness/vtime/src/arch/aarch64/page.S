@@ -13,8 +13,12 @@
 .set OTHERS, 0x1d
 .set CALLS, 0x1e
 .set TRAPS_CALLS, 0x29
+.set IS_SPINNING, 0x2a
+.set IN_CLOCK_LOOP, 0x2b
 .set BASES, 0x40
 .set STEP_NS, 1000
+.set LOOP_STEP_NS, 256
+.set LOOP_MONOTONIC_NS, 128
 .set FREE_READS, 900
 .set MONOTONIC, 1
 .set SECOND_NS, 1000000000
@@ -41,6 +45,12 @@
     csinc x11, x11, xzr, hs
     mov w8, #MONOTONIC
     cmp w8, \clock
+    csel x11, x11, x12, eq
+    mov x8, #LOOP_MONOTONIC_NS
+    mov x12, #LOOP_STEP_NS
+    csel x12, x8, x12, eq
+    ldrb w8, [x16, #IN_CLOCK_LOOP]
+    cmp w8, #0
     csel x11, x11, x12, eq
     add x9, x9, x11
     cmp x9, x10
@@ -87,8 +97,8 @@
     svc #0
     ret
 
-// gettimeofday(x0: timeval or 0, x1: timezone or 0)                        at 0xa0
-.org 0xa0
+// gettimeofday(x0: timeval or 0, x1: timezone or 0)                        at 0xb0
+.org 0xb0
     cbz x1, 2f
     str xzr, [x1]
 2:  cbz x0, 3f
@@ -224,6 +234,11 @@ thread_id:
     ldr w0, [x16, #THREAD_ID]
     b done
 
+// A yield or an empty `poll` has a fixed cost, unless the process is busy-waiting.
+loop_turn:
+    mov w10, #LOOK_NS
+    ldrb w9, [x16, #IS_SPINNING]
+    cbz w9, charge
 // Charges virtual time for an empty poll (see model/poll_backoff.rs). x0 holds the call's result.
 in_vain:
     ldr w9, [x16, #IDLE]
@@ -235,6 +250,7 @@ in_vain:
     csel w9, w10, w9, hi
     mov w10, #LOOK_NS
     lsl w10, w10, w9
+charge:
     ldr x9, [x16, #LOCAL]
     add x9, x9, x10
     str x9, [x16, #LOCAL]
@@ -264,7 +280,7 @@ poll:
     cbnz x0, found
     cbz x11, trap
     trap_unless_no_time x11
-    b in_vain
+    b loop_turn
 
 // epoll_pwait(.., w3: timeout, x4: signal mask or 0)
 epoll:
@@ -275,7 +291,7 @@ epoll:
     bl free_call
     cbnz x0, found
     cbnz w11, trap
-    b in_vain
+    b loop_turn
 
 // pselect6(.., x4: timeout or 0, x5: signal mask or 0): handled only with a zero timeout and no mask
 select:
@@ -285,7 +301,7 @@ select:
     count_call
     bl free_call
     cbnz x0, found
-    b in_vain
+    b loop_turn
 
 // sched_yield and zero-length sleeps. Traps if another thread of the process is runnable.
 sleep:
@@ -295,7 +311,7 @@ give_way:
     cbnz w9, trap
     count_call
     mov x0, #0
-    b in_vain
+    b loop_turn
 
 // clock_nanosleep(w0: clock, w1: flags, x2: duration or deadline, ..)
 sleep_until:

@@ -40,6 +40,25 @@ fn classify(instruction: &Instruction) -> Option<Operation> {
     }
 }
 
+/// Returns the first global variable to which the Go function at `address` adds atomically.
+pub(crate) fn find_atomic_counter(code: &[u8], address: u64) -> Option<u64> {
+    let mut last_lea = Instruction::default();
+    for instruction in Decoder::with_ip(64, code, address, DecoderOptions::NONE) {
+        match instruction.mnemonic() {
+            Mnemonic::Lea => last_lea = instruction,
+            Mnemonic::Xadd
+                if last_lea.is_ip_rel_memory_operand()
+                    && last_lea.op0_register() == instruction.memory_base()
+                    && instruction.memory_displacement64() == 0 =>
+            {
+                return Some(last_lea.ip_rel_memory_address());
+            }
+            _ => {}
+        }
+    }
+    None
+}
+
 /// Returns the address of the pointer through which the PLT entry at `address` jumps.
 pub(crate) fn plt_slot(code: &[u8], address: u64) -> Option<u64> {
     let first = Decoder::with_ip(64, code, address, DecoderOptions::NONE)

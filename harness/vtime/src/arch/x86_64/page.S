@@ -23,31 +23,23 @@
 .set WAKE_SLOT, 0x20020
 .set READ_BLOCKS, 0x20028
 .set TRAPS_CALLS, 0x20029
+.set IS_SPINNING, 0x2002a
+.set IN_CLOCK_LOOP, 0x2002b
+.set COUNTER, 0x20030
+.set COUNTER_LIMIT, 0x20038
 .set BASES, 0x20040
 .set STEP_NS, 1000
+.set LOOP_STEP_NS, 256
+.set LOOP_MONOTONIC_NS, 128
 .set FREE_READS, 900
 .set MONOTONIC, 1
 .set SECOND_NS, 1000000000
 
-# Advances the local time and returns it in rax. Jumps to `else` instead if it would exceed LIMIT.
-# `clock` is the register with the clock's ID, if there is one.
-.macro now_to_rax else, clock
-    mov r8, [LOCAL]
-    mov rax, r8
-    xor edx, edx
-    mov ecx, STEP_NS
-    div rcx
-    lea rax, [r8 + rcx]
-.ifnb \clock
-    cmp \clock, MONOTONIC
-    jne 10f
-    inc r8
-    cmp edx, FREE_READS
-    cmovb rax, r8
-    jmp 11f
-.endif
-10: sub rax, rdx
-11: cmp rax, [LIMIT]
+# Advances the local time and returns it in rax. Jumps to `else` instead if the read must trap.
+# `clock` is the clock's ID.
+.macro now_to_rax else, clock=0
+    mov r9d, \clock
+    call time_after_read
     ja \else
     mov [LOCAL], rax
 .endm
@@ -83,8 +75,8 @@ _start:
     syscall
     ret
 
-# gettimeofday(rdi: timeval or 0, rsi: timezone or 0)                       at 0xa0
-.org 0xa0
+# gettimeofday(rdi: timeval or 0, rsi: timezone or 0)                       at 0xb0
+.org 0xb0
     test rsi, rsi
     jz 2f
     mov qword ptr [rsi], 0
@@ -264,6 +256,13 @@ thread_id:
 found:
     mov dword ptr [IDLE], 0
     jmp [r11 + 8]
+# A yield or an empty `poll` has a fixed cost, unless the process is busy-waiting.
+loop_turn:
+    cmp byte ptr [IS_SPINNING], 0
+    jne in_vain
+    add qword ptr [LOCAL], LOOK_NS
+    xor eax, eax
+    jmp [r11 + 8]
 in_vain:
     look_in_vain
     xor eax, eax
@@ -282,7 +281,7 @@ poll:
     test eax, eax
     jnz found
     test edx, edx
-    jz in_vain
+    jz loop_turn
     mov eax, POLL
     jmp trap
 
@@ -303,7 +302,7 @@ epoll:
     test eax, eax
     jnz found
     test r10d, r10d
-    jz in_vain
+    jz loop_turn
     mov eax, ecx
     jmp trap
 
@@ -322,7 +321,7 @@ select:
     leave_it
     test eax, eax
     jnz found
-    jmp in_vain
+    jmp loop_turn
 
 # sched_yield and zero-length sleeps. Traps if another thread of the process is runnable.
 sleep:
@@ -333,7 +332,7 @@ yield:
     cmp byte ptr [OTHERS], 0
     jne trap
     count_call
-    jmp in_vain
+    jmp loop_turn
 
 # clock_nanosleep(edi: clock, esi: flags, rdx: duration or deadline, ..)
 sleep_until:
@@ -435,3 +434,34 @@ read:
     leave_it
     xor eax, eax
     jmp trap
+
+# Returns the local time after a read of the clock r9d in rax. The flags say "above" if it exceeds
+# LIMIT, or if a sample of Go's heap counter is due (see model/go_heap.rs).
+time_after_read:
+    mov rax, [COUNTER]
+    test rax, rax
+    jz 1f
+    mov rax, [rax]
+    cmp rax, [COUNTER_LIMIT]
+    ja 4f
+1:  mov r8, [LOCAL]
+    lea rax, [r8 + LOOP_STEP_NS]
+    lea rcx, [r8 + LOOP_MONOTONIC_NS]
+    cmp r9d, MONOTONIC
+    cmove rax, rcx
+    cmp byte ptr [IN_CLOCK_LOOP], 0
+    jne 3f
+    mov rax, r8
+    xor edx, edx
+    mov ecx, STEP_NS
+    div rcx
+    lea rax, [r8 + rcx]
+    cmp r9d, MONOTONIC
+    jne 2f
+    inc r8
+    cmp edx, FREE_READS
+    cmovb rax, r8
+    jmp 3f
+2:  sub rax, rdx
+3:  cmp rax, [LIMIT]
+4:  ret

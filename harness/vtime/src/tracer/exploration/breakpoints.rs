@@ -80,9 +80,12 @@ impl SiteCache {
 impl World {
     /// Sets the breakpoints of a process that has started a thread, or notes that it cannot.
     pub(in crate::tracer) fn instrument(&mut self, id: ThreadId) {
-        let Instrumentation::Pending { entry } = self.thread_process(id).instrumentation else {
+        if !matches!(
+            self.thread_process(id).instrumentation,
+            Instrumentation::Pending
+        ) {
             return;
-        };
+        }
         self.thread_process_mut(id).instrumentation = Instrumentation::None;
 
         let tid = self.thread(id).tid;
@@ -106,7 +109,7 @@ impl World {
 
         match result {
             Ok(program) => {
-                let breakpoints = Breakpoints::insert(tid, program, entry);
+                let breakpoints = Breakpoints::insert(tid, program, self.thread_process(id).entry);
                 self.thread_process_mut(id).instrumentation =
                     Instrumentation::Breakpoints(breakpoints);
             }

@@ -248,7 +248,7 @@ fn wait(world: &mut World, call: &Syscall, poll: PollCall) -> SyscallAction {
         Err(()) => fail_with(libc::EINVAL),
         Ok(Some(0)) => {
             clear_fd_sets(call, poll);
-            world.charge_empty_poll(id);
+            world.charge_loop_turn(id);
             SyscallAction::Return(0)
         }
         Ok(timeout_ns) => {

@@ -47,7 +47,7 @@ fn sleep_until(world: &mut World, id: ThreadId, deadline_ns: TimeNs) -> SyscallA
 
 /// Yields and charges virtual time, so that threads that only yield still advance the clock.
 fn yield_now(world: &mut World, id: ThreadId) -> SyscallAction {
-    world.charge_empty_poll(id);
+    world.charge_loop_turn(id);
     world.thread_process_mut(id).has_yielded = true;
     if world.has_ready_sibling(id) {
         SyscallAction::Yield

@@ -24,7 +24,7 @@ int main(int argc, char **argv) {
         int result = ((int (*)(int, struct timespec *))code)(clock, &t);
         printf("%d %d %ld.%09ld\n", clock, result, t.tv_sec, t.tv_nsec);
     }
-    int result = ((int (*)(struct timeval *, struct timezone *))(code + 0xa0))(&v, &z);
+    int result = ((int (*)(struct timeval *, struct timezone *))(code + 0xb0))(&v, &z);
     printf("%d %ld.%06ld %d %d\n", result, v.tv_sec, v.tv_usec, z.tz_minuteswest, z.tz_dsttime);
     time_t also, seconds = ((time_t (*)(time_t *))(code + 0x128))(&also);
     printf("%ld %ld\n", seconds, also);
@@ -34,7 +34,7 @@ int main(int argc, char **argv) {
     result = ((int (*)(int, struct timespec *))code)(3, &t);
     printf("%d %d\n", result, t.tv_sec < 100);
     result = ((int (*)(int, struct timespec *))code)(0, &t);
-    int later = ((int (*)(struct timeval *, struct timezone *))(code + 0xa0))(&v, 0);
+    int later = ((int (*)(struct timeval *, struct timezone *))(code + 0xb0))(&v, 0);
     seconds = ((time_t (*)(time_t *))(code + 0x128))(0);
     time_t real = 1750000000;
     printf("%d %d %d %d %d\n", result, later, t.tv_sec > real, v.tv_sec > real, seconds > real);
