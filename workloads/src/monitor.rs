@@ -64,8 +64,14 @@ pub trait Monitor<R = CheckResult>: Send {
         false
     }
 
+    /// Returns whether the nodes must converge without further requests. They then get some time
+    /// in silence before the final reads.
+    fn is_eventual(&self) -> bool {
+        false
+    }
+
     /// Returns whether waiting longer would leave the result unchanged. If not, the final reads are
-    /// repeated to give nodes more time to replicate.
+    /// repeated while any of the recovery period is left.
     fn has_converged(&self) -> bool {
         true
     }

@@ -325,6 +325,13 @@ impl Guarantee {
         Some(LevelReport::from_results(results))
     }
 
+    /// Returns whether replicas must converge even if they are never read. Plain registers may rely
+    /// on read repair.
+    #[must_use]
+    pub fn converges_without_reads(self) -> bool {
+        self.level == Level::Eventual && !self.model.is_plain_register()
+    }
+
     /// Returns whether the replicas agree and have all updates, so that waiting longer cannot
     /// improve the verdict. Always returns `true` for levels other than eventual consistency.
     #[must_use]

@@ -22,6 +22,7 @@
 //!
 //! - `actions`: carries out their actions.
 //! - `phases`: boot, main, recovery, final reads, checks.
+//! - `final_reads`: when the nodes are read after the faults, and how often.
 //! - `lines`: parses and routes the lines that nodes write.
 //! - `nodes`, `admin`, `servers`, `tasks`, `adapters`: the lifecycle of a process in each role.
 //! - `restarts`: graceful and rolling restarts.
@@ -38,6 +39,7 @@ mod context;
 mod diagnose;
 mod disks;
 mod final_checks;
+mod final_reads;
 mod ids;
 mod interface;
 mod lines;

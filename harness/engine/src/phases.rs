@@ -2,16 +2,12 @@
 //!
 //! Boot (start and `init`) → setup → main → recovery (faults healed, pending operations completed)
 //! → final reads → shutdown → the checks of a scenario → probation (after a recent crash) → done.
-//!
-//! The final tasks and reads are repeated in passes until the tasks succeed, every node has
-//! responded and the replicas have converged, or until the recovery deadline. An idle network is
-//! not taken as a sign of convergence, because a node may gossip only every few seconds.
 
 use checker::history::EndReason;
-use protocol::Service;
 use tracing::debug;
 use workloads::scenario::TaskPhase;
 
+use super::final_reads::FinalPass;
 use super::servers::RESTART_DELAY_NS;
 use super::{Engine, NS_PER_MS, Output, TimeNs, Timer};
 use crate::plan::{PlannedFault, Trigger};
@@ -45,6 +41,8 @@ pub(super) enum Phase {
         /// The start time of the next pass.
         at_ns: TimeNs,
     },
+    /// The replicas have converged after this pass. Clients send the last updates, in rounds.
+    Update(FinalPass),
     /// Some processes get SIGTERM. The final tasks then run once, instead of with the final reads.
     Shutdown,
     /// The checks of a scenario are evaluated.
@@ -65,30 +63,8 @@ pub(super) enum Phase {
     Done,
 }
 
-/// The progress of one pass of final reads, which consists of one or more rounds.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct FinalPass {
-    /// The position of the pass, from 0.
-    pass: u32,
-    round: u32,
-    /// The recovery deadline. The last pass begins at this time, or as soon after it as possible.
-    deadline_ns: TimeNs,
-    /// Whether this pass began at or after the deadline.
-    is_last: bool,
-    /// Whether this pass follows the updates that `liveness` sends to replicas that have converged.
-    has_converged_once: bool,
-}
-
 /// The main phase starts at a multiple of this time.
 const START_GRID_NS: TimeNs = 10 * NS_PER_MS;
-/// The delay after the first final pass. It doubles with every pass, up to the maximum.
-const INITIAL_BACKOFF_NS: TimeNs = 100 * NS_PER_MS;
-const MAX_BACKOFF_NS: TimeNs = 1000 * NS_PER_MS;
-/// The delay after a final task has failed. Each attempt starts a process, so it quadruples.
-const INITIAL_TASK_BACKOFF_NS: TimeNs = 500 * NS_PER_MS;
-
-/// Limit on the doublings of the delay, which keeps it from overflowing.
-const MAX_BACKOFF_DOUBLINGS: u32 = 8;
 /// The longest probation. It leaves time for several crashes after all excuses have expired.
 const MAX_PROBATION_NS: TimeNs = 3 * workloads::timeline::GRACE_NS;
 
@@ -100,11 +76,16 @@ impl Phase {
             Self::Setup | Self::Ready { .. } => "setting up",
             Self::Main { .. } => "running",
             Self::Recovery => "healing",
-            Self::Final(_) | Self::Wait { .. } => "final reads",
+            Self::Final(_) | Self::Wait { .. } | Self::Update(_) => "final reads",
             Self::Checks { .. } | Self::Probation { .. } => "checking",
             Self::Shutdown => "stopping",
             Self::Done => "done",
         }
+    }
+
+    /// Returns whether the phase belongs to the final reads.
+    fn is_final(self) -> bool {
+        matches!(self, Self::Final(_) | Self::Wait { .. } | Self::Update(_))
     }
 
     /// Returns whether a run can go directly from this phase to `next`.
@@ -115,13 +96,15 @@ impl Phase {
             Self::Ready { .. } => self == Self::Setup,
             Self::Main { .. } => matches!(self, Self::Ready { .. }),
             Self::Recovery => matches!(self, Self::Main { .. }),
-            Self::Final(_) => matches!(self, Self::Recovery | Self::Final(_) | Self::Wait { .. }),
-            Self::Wait { .. } => matches!(self, Self::Recovery | Self::Final(_)),
-            Self::Shutdown => matches!(self, Self::Final(_)),
-            Self::Checks { .. } => matches!(
-                self,
-                Self::Shutdown | Self::Boot | Self::Setup | Self::Main { .. } | Self::Final(_)
-            ),
+            Self::Final(_) | Self::Wait { .. } => self == Self::Recovery || self.is_final(),
+            Self::Update(_) | Self::Shutdown => self.is_final(),
+            Self::Checks { .. } => {
+                self.is_final()
+                    || matches!(
+                        self,
+                        Self::Shutdown | Self::Boot | Self::Setup | Self::Main { .. }
+                    )
+            }
             Self::Probation { .. } => matches!(self, Self::Checks { .. } | Self::Probation { .. }),
             Self::Done => self != Self::Done,
         }
@@ -183,10 +166,11 @@ impl Engine<'_> {
             Phase::Recovery if self.is_stalled() || self.nemesis.has_temporary_fault() => None,
             Phase::Recovery if self.all_clients_idle() && self.is_startup_complete() => {
                 let is_restarting = self.start_recovery_check();
-                (!is_restarting).then(|| self.start_recovery_period(0))
+                (!is_restarting).then(|| self.start_recovery_period(FinalPass::default()))
             }
             Phase::Final(pass) => self.advance_final_pass(pass),
             Phase::Wait { next, at_ns } if self.cx.now_ns >= at_ns => Some(Phase::Final(next)),
+            Phase::Update(pass) => self.advance_updates(pass),
             Phase::Shutdown => self.advance_shutdown().then(|| self.phase_after_workload()),
             Phase::Checks { .. } if self.final_checks.are_decided() => {
                 self.nemesis.report_unstarted(&mut self.cx);
@@ -251,41 +235,6 @@ impl Engine<'_> {
         is_finished.then_some(Phase::Recovery)
     }
 
-    /// Runs the final tasks once the clients are idle, and then starts the next round of reads.
-    fn advance_final_pass(&mut self, pass: FinalPass) -> Option<Phase> {
-        if !self.all_clients_idle() {
-            return None;
-        }
-
-        let have_tasks_ended =
-            self.plan.layout.has_shutdown() || self.advance_tasks(TaskPhase::Final);
-        if !have_tasks_ended {
-            return None;
-        }
-
-        Some(self.start_next_round(pass))
-    }
-
-    /// Returns the phase that leads to the pass `pass`, and gives the nodes `recovery` seconds.
-    fn start_recovery_period(&self, pass: u32) -> Phase {
-        let deadline_ns = self.cx.now_ns + (self.plan.options.recovery * 1e9) as TimeNs;
-        let next = FinalPass {
-            pass,
-            round: 0,
-            deadline_ns,
-            is_last: false,
-            has_converged_once: pass > 0,
-        };
-        if self.reads_could_cause_convergence() {
-            Phase::Wait {
-                next,
-                at_ns: deadline_ns,
-            }
-        } else {
-            Phase::Final(next)
-        }
-    }
-
     /// Returns the minimum length of the main phase. A scenario without clients and randomly timed
     /// faults runs until its tasks have ended, or else until the last time in its fault schedule.
     fn main_phase_ns(&self) -> TimeNs {
@@ -312,7 +261,7 @@ impl Engine<'_> {
             .unwrap_or(0)
     }
 
-    fn phase_after_workload(&self) -> Phase {
+    pub(super) fn phase_after_workload(&self) -> Phase {
         Phase::Checks {
             start_ns: self.cx.now_ns,
             can_wait: !self.has_failed_to_start,
@@ -365,104 +314,14 @@ impl Engine<'_> {
                 }
                 self.end_run(self.cx.abort_reason.unwrap_or(EndReason::Complete));
             }
-            Phase::Final(pass) if pass.round == 0 => {
-                let is_last = self.cx.now_ns >= pass.deadline_ns;
-                self.cx.phase = Phase::Final(FinalPass { is_last, ..pass });
-
-                self.repeat_final_tasks();
-            }
-            Phase::Boot | Phase::Final(_) => {}
+            Phase::Final(pass) if pass.round == 0 => self.repeat_final_tasks(),
+            Phase::Boot | Phase::Final(_) | Phase::Update(_) => {}
         }
-    }
-
-    /// Returns whether repeated final reads could themselves make the nodes converge, because each
-    /// request to a weakly consistent service brings its stale view closer to the latest value. If
-    /// so, nodes are read only once, at the recovery deadline.
-    fn reads_could_cause_convergence(&self) -> bool {
-        self.workload.converges_without_reads()
-            && self.services.used().any(Service::allows_stale_reads)
-    }
-
-    /// Invokes the next round of final reads. A round without operations ends the pass.
-    fn start_next_round(&mut self, pass: FinalPass) -> Phase {
-        debug_assert!(
-            self.nemesis.active().all(PlannedFault::outlasts_main_phase),
-            "a fault is active during final reads"
-        );
-
-        if pass.round == 0 {
-            self.clients.start_final_pass();
-        }
-
-        let mut has_ops = false;
-        for client in self.clients.ids() {
-            has_ops |=
-                self.clients
-                    .invoke_final(&mut self.cx, &self.nodes, client, pass.pass, pass.round);
-            self.apply_client_actions();
-        }
-        if has_ops {
-            return Phase::Final(FinalPass {
-                round: pass.round + 1,
-                ..pass
-            });
-        }
-        self.phase_after_pass(pass)
     }
 
     /// Returns whether no client has a pending operation, a lease or a busy adapter.
-    fn all_clients_idle(&self) -> bool {
+    pub(super) fn all_clients_idle(&self) -> bool {
         self.clients.are_idle() && self.adapters.are_idle()
-    }
-
-    /// Returns whether the pass that has just ended leaves nothing to wait for.
-    fn is_settled(&self, pass: FinalPass) -> bool {
-        let had_reads = pass.round > 0;
-        if had_reads {
-            let has_converged =
-                self.clients.is_final_pass_answered() && self.cx.checks.has_converged();
-            if !has_converged {
-                return false;
-            }
-        }
-        !self.cx.checks.is_awaiting_message()
-            && (self.plan.layout.has_shutdown() || self.have_final_tasks_succeeded())
-    }
-
-    fn phase_after_pass(&mut self, pass: FinalPass) -> Phase {
-        // Replicas may converge once by luck, and then stop replicating.
-        let needs_updates = self.plan.options.liveness.is_some()
-            && self.workload.converges_without_reads()
-            && !pass.has_converged_once;
-        if needs_updates && self.is_settled(pass) {
-            self.clients.invoke_updates(&mut self.cx, &self.nodes);
-            self.apply_client_actions();
-            return self.start_recovery_period(1);
-        }
-        if pass.is_last || self.all_nodes_failed() || self.is_settled(pass) {
-            return if self.plan.layout.has_shutdown() {
-                Phase::Shutdown
-            } else {
-                self.phase_after_workload()
-            };
-        }
-
-        let doublings = pass.pass.min(MAX_BACKOFF_DOUBLINGS);
-        let repeats_tasks = !self.plan.layout.has_shutdown() && !self.have_final_tasks_succeeded();
-        let backoff_ns = if repeats_tasks {
-            INITIAL_TASK_BACKOFF_NS << (2 * doublings)
-        } else {
-            (INITIAL_BACKOFF_NS << doublings).min(MAX_BACKOFF_NS)
-        };
-        let at_ns = (self.cx.now_ns + backoff_ns)
-            .min(pass.deadline_ns)
-            .max(self.cx.now_ns);
-        let next = FinalPass {
-            pass: pass.pass + 1,
-            round: 0,
-            ..pass
-        };
-        Phase::Wait { next, at_ns }
     }
 
     /// Ends the run immediately, and abandons pending operations with `reason`.

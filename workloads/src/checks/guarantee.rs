@@ -283,8 +283,7 @@ impl Monitor for GuaranteeMonitor<'_> {
         }
 
         let count = self.messages.len();
-        // Final reads are retried until the nodes converge, so an early mismatch is not a
-        // violation.
+        // Final reads may be repeated, so an early mismatch is not a violation.
         if !op.invocation.is_final && self.next_check_ops.is_some_and(|due| count >= due) {
             let growth = if count < LONG_HISTORY_OPS {
                 count / 8
@@ -303,6 +302,13 @@ impl Monitor for GuaranteeMonitor<'_> {
 
     fn on_interrupt(&mut self) {
         self.is_interrupted = true;
+    }
+
+    fn is_eventual(&self) -> bool {
+        match &self.subject {
+            Subject::BuiltIn { guarantee, .. } => guarantee.converges_without_reads(),
+            Subject::Custom(..) => false,
+        }
     }
 
     fn has_converged(&self) -> bool {

@@ -230,6 +230,12 @@ impl<'a> RunChecks<'a> {
                 .is_some_and(PanicGuard::is_violated)
     }
 
+    /// Returns whether any check needs the nodes to converge. See [`Monitor::is_eventual`].
+    #[must_use]
+    pub fn is_eventual(&self) -> bool {
+        self.rules.is_eventual() || self.checks.iter().any(PanicGuard::is_eventual)
+    }
+
     /// Returns whether waiting longer would leave all results unchanged. See
     /// [`Monitor::has_converged`].
     #[must_use]

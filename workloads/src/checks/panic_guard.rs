@@ -44,6 +44,10 @@ impl<'a, R> PanicGuard<'a, R> {
         guard(&self.panic, || self.check.has_converged()).unwrap_or(true)
     }
 
+    pub(super) fn is_eventual(&self) -> bool {
+        guard(&self.panic, || self.check.is_eventual()).unwrap_or(false)
+    }
+
     pub(super) fn is_violated(&self) -> bool {
         guard(&self.panic, || self.check.is_violated()).unwrap_or(false)
     }

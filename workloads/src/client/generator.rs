@@ -193,6 +193,13 @@ pub trait Generator: Send {
         None
     }
 
+    /// Returns a client's update for one round after the final reads have shown convergence. The
+    /// first round without updates ends them. If there were any, the nodes must converge again.
+    fn next_final_update(&mut self, round: u32, process: ClientContext) -> Option<GeneratedOp> {
+        let _ = (round, process);
+        None
+    }
+
     /// Returns a follow-up request if `reply` indicates that the operation is still in progress.
     fn follow_up_request(&mut self, process: ClientContext, reply: &Reply) -> Option<Request> {
         let _ = (process, reply);

@@ -28,7 +28,7 @@ impl RunOptions {
         aligned == *other
     }
 
-    /// Returns whether the consistency level may make the run repeat its final reads.
+    /// Returns whether the consistency level may make the run wait before its final reads.
     fn may_wait_for_convergence(&self) -> bool {
         self.level
             .as_ref()

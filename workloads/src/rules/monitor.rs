@@ -462,6 +462,10 @@ impl Monitor<Vec<CheckResult>> for RulesMonitor<'_> {
             .any(|check| !check.status.anomalies.is_empty() && !check.status.rule.is_eventual)
     }
 
+    fn is_eventual(&self) -> bool {
+        self.rules.iter().any(|check| check.status.rule.is_eventual)
+    }
+
     fn has_converged(&self) -> bool {
         self.rules.iter().all(|check| {
             let holds = check.status.anomalies.is_empty() && self.unfinished_final_ops == 0;

@@ -54,8 +54,8 @@ pub(crate) struct RawRule {
     #[schemars(range(min = MIN_POSITIVE, max = MAX_DURATION_S))]
     #[schemars(extend("x-alias" = "within_s"))]
     within_s: Option<f64>,
-    /// Whether the rule applies only to the final operations, which are repeated until it holds or
-    /// `recovery` is over.
+    /// Whether the rule applies only to the final operations, before which the nodes get time to
+    /// converge.
     #[serde(default)]
     eventually: bool,
 }

@@ -234,7 +234,7 @@ impl Workload {
     pub fn converges_without_reads(&self) -> bool {
         self.checks.iter().any(|check| match &check.kind {
             CheckKind::Guarantee(GuaranteeSpec { guarantee, .. }) => {
-                guarantee.level == Level::Eventual && !guarantee.model.is_plain_register()
+                guarantee.converges_without_reads()
             }
             _ => false,
         })

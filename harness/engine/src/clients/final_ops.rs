@@ -52,8 +52,12 @@ impl Clients<'_> {
         true
     }
 
-    /// With `liveness`, each pass starts with a round of updates, because a cluster may be able to
-    /// serve reads and still never commit again. Replicas that must converge get only one round.
+    /// Returns whether each pass starts with a round of updates. With `liveness`, a cluster may be
+    /// able to serve reads and still never commit again. Replicas that must converge get one round.
+    pub(crate) fn updates_in_every_pass(&self, cx: &Context<'_>) -> bool {
+        cx.plan.options.liveness.is_some() && !self.workload.converges_without_reads()
+    }
+
     fn next_final_op(
         &mut self,
         cx: &Context<'_>,
@@ -62,8 +66,7 @@ impl Clients<'_> {
         round: u32,
     ) -> Option<GeneratedOp> {
         let context = self.generator_context(cx, client);
-        let has_updates =
-            cx.plan.options.liveness.is_some() && !self.workload.converges_without_reads();
+        let has_updates = self.updates_in_every_pass(cx);
         if has_updates && round == 0 {
             return self.draw_update(cx, client);
         }
@@ -72,13 +75,32 @@ impl Clients<'_> {
         self.generator.next_final_op(pass, read_round, context)
     }
 
-    /// Invokes one more update on each node.
-    pub(crate) fn invoke_updates(&mut self, cx: &mut Context<'_>, nodes: &[Node]) {
+    /// Invokes one round of the updates that follow the first convergence. Returns false if no
+    /// client has one.
+    pub(crate) fn invoke_updates(
+        &mut self,
+        cx: &mut Context<'_>,
+        nodes: &[Node],
+        round: u32,
+    ) -> bool {
+        // Replicas may converge once by luck, and then stop replicating.
+        let tests_liveness =
+            cx.plan.options.liveness.is_some() && self.workload.converges_without_reads();
+
+        let mut has_ops = false;
         for client in self.ids() {
-            if let Some(op) = self.draw_nonzero_update(cx, client) {
+            let op = if tests_liveness && round == 0 {
+                self.draw_nonzero_update(cx, client)
+            } else {
+                let context = self.generator_context(cx, client);
+                self.generator.next_final_update(round, context)
+            };
+            if let Some(op) = op {
                 self.invoke(cx, nodes, client, op, true);
+                has_ops = true;
             }
         }
+        has_ops
     }
 
     /// Returns an update whose value is not 0, which would leave a counter nothing to replicate.

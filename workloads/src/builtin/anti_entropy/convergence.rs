@@ -145,6 +145,10 @@ impl Monitor for ConvergenceCheck {
         }
     }
 
+    fn is_eventual(&self) -> bool {
+        true
+    }
+
     fn has_converged(&self) -> bool {
         self.check().has_converged()
     }

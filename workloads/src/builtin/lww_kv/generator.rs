@@ -177,22 +177,15 @@ impl LwwKvGenerator {
     /// phase.
     ///
     /// The first client of each node reads every key. If the nodes do not communicate, it then
-    /// merges the entries of the other nodes and reads again. The first pass starts with merges of
-    /// tied entries.
-    fn next_phase(&mut self, pass: u32, phase: u32) -> Option<ClientQueues<FinalOp>> {
+    /// merges the entries of the other nodes and reads again.
+    fn next_phase(&self, phase: u32) -> Option<ClientQueues<FinalOp>> {
         let nodes = 0..self.node_count.min(self.client_count);
         match phase {
-            0 if pass == 0 && self.scripted_keys.is_empty() => Some(
-                nodes
-                    .map(|node| self.simultaneous_tie_merge(node))
-                    .collect(),
-            ),
-            0 => Some(ClientQueues::new()),
-            1 => Some(nodes.map(|_| self.read_all()).collect()),
-            2 if !self.nodes_communicate => {
+            0 => Some(nodes.map(|_| self.read_all()).collect()),
+            1 if !self.nodes_communicate => {
                 Some(nodes.map(|node| self.catch_up_merges(node)).collect())
             }
-            3 if !self.nodes_communicate && self.node_count > 1 => {
+            2 if !self.nodes_communicate && self.node_count > 1 => {
                 Some(nodes.map(|_| self.read_all()).collect())
             }
             _ => None,
@@ -201,7 +194,7 @@ impl LwwKvGenerator {
 
     /// Returns a merge of tied entries that all nodes receive simultaneously, so that replication
     /// cannot deliver one entry of a pair before the client delivers the other.
-    fn simultaneous_tie_merge(&mut self, node: usize) -> VecDeque<FinalOp> {
+    fn simultaneous_tie_merge(&mut self, node: usize) -> Option<GeneratedOp> {
         let mut entries = Map::new();
         for tie in MAIN_PHASE_TIE_KEY_COUNT..TIE_KEY_COUNT {
             if let Some(pair) = self.get_or_create_tie_pair(tie) {
@@ -209,10 +202,7 @@ impl LwwKvGenerator {
                 entries.insert(self.keys.ties[tie].clone(), entry.into());
             }
         }
-        if entries.is_empty() {
-            return VecDeque::new();
-        }
-        VecDeque::from([FinalOp::Merge(entries)])
+        (!entries.is_empty()).then(|| merge_op(entries))
     }
 
     fn final_keys(&self) -> Vec<String> {
@@ -320,14 +310,19 @@ impl Generator for LwwKvGenerator {
         }
 
         let mut rounds = std::mem::take(&mut self.rounds);
-        let next_op = rounds.next_op((pass, round), process.slot, |phase| {
-            self.next_phase(pass, phase)
-        });
+        let next_op = rounds.next_op((pass, round), process.slot, |phase| self.next_phase(phase));
         self.rounds = rounds;
         Some(match next_op? {
             FinalOp::Read(key) => read_op(&key),
             FinalOp::Merge(entries) => merge_op(entries),
         })
+    }
+
+    fn next_final_update(&mut self, round: u32, process: ClientContext) -> Option<GeneratedOp> {
+        if round > 0 || process.slot >= self.node_count || !self.scripted_keys.is_empty() {
+            return None;
+        }
+        self.simultaneous_tie_merge(process.slot)
     }
 
     fn extract_result(

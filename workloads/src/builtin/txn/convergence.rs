@@ -302,6 +302,10 @@ impl Monitor for ConvergenceMonitor {
         self.is_interrupted = true;
     }
 
+    fn is_eventual(&self) -> bool {
+        true
+    }
+
     fn has_converged(&self) -> bool {
         self.keys
             .iter()

@@ -116,6 +116,10 @@ impl Monitor for ConvergenceCheck {
         }
     }
 
+    fn is_eventual(&self) -> bool {
+        true
+    }
+
     fn has_converged(&self) -> bool {
         if !self.nodes_communicate {
             return true;

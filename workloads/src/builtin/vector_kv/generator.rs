@@ -1,7 +1,7 @@
 //! Generates `vector-kv` operations: gets, resolves, and puts with dominating, dominated and
 //! concurrent clocks.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 
 use checker::history::{ErrorName, OpError};
 use checker::models::VectorClock;
@@ -18,7 +18,7 @@ use crate::client::generator::{
     ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup, ScriptError,
     default_interpret_response,
 };
-use crate::client::rounds::{ClientQueues, RoundScheduler};
+use crate::client::rounds::RoundScheduler;
 use crate::client::values::ValueGenerator;
 use crate::random::{RandomStream, Seed};
 
@@ -32,11 +32,10 @@ pub(super) struct VectorKvGenerator {
     key_states: BTreeMap<String, KeyState>,
     slots: Vec<ClientState>,
     values: ValueGenerator,
-    rounds: RoundScheduler<FinalOp>,
+    /// The keys that each client has yet to read in the current final pass.
+    rounds: RoundScheduler<String>,
     final_random: RandomStream,
     is_final_phase: bool,
-    /// Whether the current final pass resolves any key.
-    is_resolving: bool,
     /// The clocks that the current final pass last read, by key and node.
     final_clocks: BTreeMap<(String, usize), Vec<VectorClock>>,
 }
@@ -48,12 +47,6 @@ struct ClientState {
     to_resolve: Option<String>,
     /// The key to get next.
     to_get: Option<String>,
-}
-
-#[derive(Debug, Clone)]
-enum FinalOp {
-    Get(String),
-    Resolve(String),
 }
 
 impl VectorKvGenerator {
@@ -72,7 +65,6 @@ impl VectorKvGenerator {
             // A fixed seed suffices, because any dominating clock resolves a key equally well.
             final_random: Seed(0).stream("vector-kv/final"),
             is_final_phase: false,
-            is_resolving: false,
             final_clocks: BTreeMap::new(),
         }
     }
@@ -143,37 +135,12 @@ impl VectorKvGenerator {
         self.nodes.min(self.clients)
     }
 
-    /// Returns the operations for one phase of a final pass. The phases get every key, resolve the
-    /// keys with siblings, and get every key again.
-    fn next_phase(&mut self, phase: u32) -> Option<ClientQueues<FinalOp>> {
-        let slots = 0..self.clients;
-        let gets = |slot| {
-            self.final_keys(slot)
-                .into_iter()
-                .map(FinalOp::Get)
-                .collect()
-        };
-
-        match phase {
-            0 => Some(slots.map(gets).collect()),
-            1 if self.scripted_clocks.is_empty() => {
-                let queues: ClientQueues<FinalOp> =
-                    slots.map(|slot| self.plan_resolves(slot)).collect();
-                self.is_resolving = queues.iter().any(|queue| !queue.is_empty());
-                Some(queues)
-            }
-            2 if self.is_resolving => Some(slots.map(gets).collect()),
-            _ => None,
-        }
-    }
-
-    /// Returns the resolves for a client: one for each of its keys that has siblings on which all
-    /// nodes agree.
-    fn plan_resolves(&self, slot: usize) -> VecDeque<FinalOp> {
+    /// Returns the keys that a client resolves: those with siblings on which all nodes agree.
+    fn keys_to_resolve(&self, slot: usize) -> Vec<String> {
         let shared_keys = KeySpace::shared();
         let node = slot % self.nodes;
 
-        let mut resolves = VecDeque::new();
+        let mut resolves = Vec::new();
         for key in self.final_keys(slot) {
             // Each shared key is assigned to one client.
             let shared_index = shared_keys.iter().position(|shared| *shared == key);
@@ -182,7 +149,7 @@ impl VectorKvGenerator {
                 .final_read(&key, node)
                 .is_some_and(|clocks| clocks.len() > 1);
             if is_assigned && has_siblings && self.has_agreement(&key) {
-                resolves.push_back(FinalOp::Resolve(key));
+                resolves.push(key);
             }
         }
         resolves
@@ -296,12 +263,20 @@ impl Generator for VectorKvGenerator {
         }
 
         let mut rounds = std::mem::take(&mut self.rounds);
-        let next_op = rounds.next_op((pass, round), process.slot, |phase| self.next_phase(phase));
+        let key = rounds.next_op((pass, round), process.slot, |phase| {
+            let queues = (0..self.clients).map(|slot| self.final_keys(slot).into());
+            (phase == 0).then(|| queues.collect())
+        });
         self.rounds = rounds;
-        Some(match next_op? {
-            FinalOp::Get(key) => get_op(&key),
-            FinalOp::Resolve(key) => self.resolve(&key, process.slot, None),
-        })
+        Some(get_op(&key?))
+    }
+
+    fn next_final_update(&mut self, round: u32, process: ClientContext) -> Option<GeneratedOp> {
+        if !self.scripted_clocks.is_empty() {
+            return None;
+        }
+        let keys = self.keys_to_resolve(process.slot);
+        Some(self.resolve(keys.get(round as usize)?, process.slot, None))
     }
 
     fn extract_result(

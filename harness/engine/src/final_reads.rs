@@ -1,0 +1,223 @@
+//! Decides when the nodes are read after the faults, and how often.
+//!
+//! Replicas that must converge do so in silence, as in Maelstrom: heal, wait, and read once. An
+//! earlier read would help a node that replicates only when a request arrives. Some workloads then
+//! send further updates, and the replicas must converge a second time.
+//!
+//! Any other run repeats its final tasks and reads in passes, until they succeed or `recovery` is
+//! over. See `docs/decisions/nodes-converge-in-silence.md`.
+
+use protocol::Service;
+use workloads::scenario::TaskPhase;
+
+use super::phases::Phase;
+use super::{Engine, NS_PER_MS, TimeNs};
+use crate::plan::PlannedFault;
+
+/// Maelstrom's wait before the final reads.
+const SILENCE_NS: TimeNs = 10_000 * NS_PER_MS;
+/// The delay after the first pass. It doubles with every pass.
+const INITIAL_BACKOFF_NS: TimeNs = 100 * NS_PER_MS;
+/// The longest delay in a run without silence, which measures the time of the recovery.
+const MAX_BACKOFF_NS: TimeNs = 1000 * NS_PER_MS;
+/// The delay after a final task has failed. Each attempt starts a process, so it quadruples.
+const INITIAL_TASK_BACKOFF_NS: TimeNs = 500 * NS_PER_MS;
+/// Limit on the doublings of the delay, which keeps it from overflowing.
+const MAX_BACKOFF_DOUBLINGS: u32 = 8;
+
+/// The progress of one pass of final reads, which consists of one or more rounds.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct FinalPass {
+    /// The position of the pass, from 0.
+    pass: u32,
+    pub(super) round: u32,
+    /// The time at which the pass was due.
+    start_ns: TimeNs,
+    /// The time from which `recovery` counts.
+    period_start_ns: TimeNs,
+    /// Whether that period began with a silence.
+    is_after_silence: bool,
+    /// Whether the replicas have converged before, and have since received the last updates.
+    is_after_updates: bool,
+}
+
+impl Engine<'_> {
+    /// Gives the nodes `recovery` seconds from now, and returns the phase that leads to `first`.
+    pub(super) fn start_recovery_period(&mut self, first: FinalPass) -> Phase {
+        let silence_ns = self.silence_ns();
+        let at_ns = self.cx.now_ns + silence_ns;
+        let next = FinalPass {
+            start_ns: at_ns,
+            period_start_ns: self.cx.now_ns,
+            is_after_silence: silence_ns > 0,
+            ..first
+        };
+        Phase::Wait { next, at_ns }
+    }
+
+    fn recovery_ns(&self) -> TimeNs {
+        (self.plan.options.recovery * 1e9) as TimeNs
+    }
+
+    /// Returns the time for which the nodes get no request before the first final read.
+    fn silence_ns(&self) -> TimeNs {
+        let recovery_ns = self.recovery_ns();
+        // Later reads would follow in any case, and campaigns measure how soon servers recover.
+        let are_servers_polled = self.plan.layout.has_network && recovery_ns > SILENCE_NS;
+        if !self.cx.checks.is_eventual()
+            || are_servers_polled
+            || self.clients.updates_in_every_pass(&self.cx)
+        {
+            return 0;
+        }
+
+        // Only requests bring the stale view of a service closer to the latest value.
+        if !self.services.used().any(Service::allows_stale_reads) {
+            recovery_ns.min(SILENCE_NS)
+        } else if self.workload.converges_without_reads() {
+            recovery_ns
+        } else {
+            0
+        }
+    }
+
+    /// Runs the final tasks once the clients are idle, and then starts the next round of reads.
+    pub(super) fn advance_final_pass(&mut self, pass: FinalPass) -> Option<Phase> {
+        if !self.all_clients_idle() {
+            return None;
+        }
+
+        let have_tasks_ended =
+            self.plan.layout.has_shutdown() || self.advance_tasks(TaskPhase::Final);
+        if !have_tasks_ended {
+            return None;
+        }
+
+        Some(self.start_next_round(pass))
+    }
+
+    /// Invokes the next round of final reads. A round without operations ends the pass.
+    fn start_next_round(&mut self, pass: FinalPass) -> Phase {
+        debug_assert!(
+            self.nemesis.active().all(PlannedFault::outlasts_main_phase),
+            "a fault is active during final reads"
+        );
+
+        if pass.round == 0 {
+            self.clients.start_final_pass();
+        }
+
+        let mut has_ops = false;
+        for client in self.clients.ids() {
+            has_ops |=
+                self.clients
+                    .invoke_final(&mut self.cx, &self.nodes, client, pass.pass, pass.round);
+            self.apply_client_actions();
+        }
+        if has_ops {
+            return Phase::Final(FinalPass {
+                round: pass.round + 1,
+                ..pass
+            });
+        }
+        self.phase_after_pass(pass)
+    }
+
+    fn phase_after_pass(&mut self, pass: FinalPass) -> Phase {
+        let had_reads = pass.round > 0;
+        let has_converged =
+            !had_reads || (self.clients.is_final_pass_answered() && self.cx.checks.has_converged());
+        let is_settled =
+            has_converged && !self.cx.checks.is_awaiting_message() && !self.repeats_final_tasks();
+
+        let deadline_ns = self.last_pass_ns(pass);
+        if !is_settled && pass.start_ns < deadline_ns && !self.all_nodes_failed() {
+            let at_ns = (self.cx.now_ns + self.backoff_ns(pass))
+                .min(deadline_ns)
+                .max(self.cx.now_ns);
+            let next = FinalPass {
+                pass: pass.pass + 1,
+                round: 0,
+                start_ns: at_ns,
+                ..pass
+            };
+            return Phase::Wait { next, at_ns };
+        }
+
+        if !has_converged {
+            return self.phase_after_final_reads();
+        }
+        self.phase_after_convergence(pass)
+    }
+
+    fn repeats_final_tasks(&self) -> bool {
+        !self.plan.layout.has_shutdown() && !self.have_final_tasks_succeeded()
+    }
+
+    /// Returns the time at which the last pass begins, given the one that has just ended.
+    fn last_pass_ns(&self, pass: FinalPass) -> TimeNs {
+        let mut period_ns = self.recovery_ns();
+        // A read without a result proves nothing. It may have met a stale connection or a conflict.
+        if pass.is_after_silence && !self.clients.is_final_pass_answered() {
+            period_ns = period_ns.max(2 * period_ns.min(SILENCE_NS));
+        }
+        pass.period_start_ns + period_ns
+    }
+
+    /// Returns the delay between the pass that has just ended and the next one.
+    fn backoff_ns(&self, pass: FinalPass) -> TimeNs {
+        let doublings = pass.pass.min(MAX_BACKOFF_DOUBLINGS);
+        if self.repeats_final_tasks() {
+            INITIAL_TASK_BACKOFF_NS << (2 * doublings)
+        } else if !pass.is_after_silence {
+            (INITIAL_BACKOFF_NS << doublings).min(MAX_BACKOFF_NS)
+        } else if self.clients.is_final_pass_answered() {
+            self.cx.now_ns - pass.period_start_ns
+        } else {
+            INITIAL_BACKOFF_NS << doublings
+        }
+    }
+
+    fn phase_after_convergence(&self, pass: FinalPass) -> Phase {
+        if pass.is_after_updates {
+            self.phase_after_final_reads()
+        } else {
+            Phase::Update(FinalPass { round: 0, ..pass })
+        }
+    }
+
+    /// Invokes the next round of the last updates once the clients are idle.
+    pub(super) fn advance_updates(&mut self, pass: FinalPass) -> Option<Phase> {
+        if !self.all_clients_idle() {
+            return None;
+        }
+
+        let has_ops = self
+            .clients
+            .invoke_updates(&mut self.cx, &self.nodes, pass.round);
+        self.apply_client_actions();
+        let next = if has_ops {
+            Phase::Update(FinalPass {
+                round: pass.round + 1,
+                ..pass
+            })
+        } else if pass.round == 0 {
+            self.phase_after_final_reads()
+        } else {
+            self.start_recovery_period(FinalPass {
+                pass: pass.pass + 1,
+                is_after_updates: true,
+                ..FinalPass::default()
+            })
+        };
+        Some(next)
+    }
+
+    fn phase_after_final_reads(&self) -> Phase {
+        if self.plan.layout.has_shutdown() {
+            Phase::Shutdown
+        } else {
+            self.phase_after_workload()
+        }
+    }
+}
