@@ -11,6 +11,7 @@ use super::ids::{ClientId, FaultId};
 use super::lines::Address;
 use super::nemesis::NemesisAction;
 use super::node_state::{NodeState, is_host_down};
+use super::phases::Phase;
 use super::recorder::Message;
 use super::restarts::POLL_INTERVAL_NS;
 use super::router::streams::Route;
@@ -224,8 +225,18 @@ impl Engine<'_> {
 
     /// Delivers all messages on a link whose arrival time has been reached.
     pub(super) fn deliver_due(&mut self, from: usize, to: usize) {
+        let is_between_nodes = self.router.service_at(from.max(to)).is_none();
+        if is_between_nodes && let Phase::Hold { until_ns, .. } = self.cx.phase {
+            self.cx
+                .timers
+                .schedule(until_ns.max(self.cx.now_ns) + 1, Timer::Link(from, to));
+            return;
+        }
+
         while let Some(message) = self.router.pop_due(from, to, self.cx.now_ns) {
-            self.storm.on_delivery(self.router.in_flight());
+            if is_between_nodes {
+                self.storm.on_delivery(&self.cx, &self.router);
+            }
             self.on_arrival(from, to, &message);
         }
     }

@@ -45,6 +45,8 @@ impl Engine<'_> {
     /// Gives the nodes `recovery` seconds from now, and returns the phase that leads to `first`.
     pub(super) fn start_recovery_period(&mut self, first: FinalPass) -> Phase {
         let silence_ns = self.silence_ns();
+        self.storm.on_silence(&self.cx, &self.router, silence_ns);
+
         let at_ns = self.cx.now_ns + silence_ns;
         let next = FinalPass {
             start_ns: at_ns,
@@ -147,6 +149,16 @@ impl Engine<'_> {
         if !has_converged {
             return self.phase_after_final_reads();
         }
+        match self.storm.try_hold(&self.cx, &self.router) {
+            Some(until_ns) => Phase::Hold { pass, until_ns },
+            None => self.phase_after_convergence(pass),
+        }
+    }
+
+    /// Ends [`Phase::Hold`], and returns the next phase.
+    pub(super) fn end_hold(&mut self, pass: FinalPass) -> Phase {
+        let ops = self.clients.op_count();
+        self.storm.end_hold(&mut self.cx, &self.router, ops);
         self.phase_after_convergence(pass)
     }
 

@@ -41,6 +41,13 @@ pub(super) enum Phase {
         /// The start time of the next pass.
         at_ns: TimeNs,
     },
+    /// Messages between nodes are held back, which tells a storm from periodic gossip.
+    Hold {
+        /// The pass that has shown convergence.
+        pass: FinalPass,
+        /// The time at which the messages are released.
+        until_ns: TimeNs,
+    },
     /// The replicas have converged after this pass. Clients send the last updates, in rounds.
     Update(FinalPass),
     /// Some processes get SIGTERM. The final tasks then run once, instead of with the final reads.
@@ -76,7 +83,9 @@ impl Phase {
             Self::Setup | Self::Ready { .. } => "setting up",
             Self::Main { .. } => "running",
             Self::Recovery => "healing",
-            Self::Final(_) | Self::Wait { .. } | Self::Update(_) => "final reads",
+            Self::Final(_) | Self::Wait { .. } | Self::Hold { .. } | Self::Update(_) => {
+                "final reads"
+            }
             Self::Checks { .. } | Self::Probation { .. } => "checking",
             Self::Shutdown => "stopping",
             Self::Done => "done",
@@ -85,7 +94,10 @@ impl Phase {
 
     /// Returns whether the phase belongs to the final reads.
     fn is_final(self) -> bool {
-        matches!(self, Self::Final(_) | Self::Wait { .. } | Self::Update(_))
+        matches!(
+            self,
+            Self::Final(_) | Self::Wait { .. } | Self::Hold { .. } | Self::Update(_)
+        )
     }
 
     /// Returns whether a run can go directly from this phase to `next`.
@@ -97,7 +109,7 @@ impl Phase {
             Self::Main { .. } => matches!(self, Self::Ready { .. }),
             Self::Recovery => matches!(self, Self::Main { .. }),
             Self::Final(_) | Self::Wait { .. } => self == Self::Recovery || self.is_final(),
-            Self::Update(_) | Self::Shutdown => self.is_final(),
+            Self::Hold { .. } | Self::Update(_) | Self::Shutdown => self.is_final(),
             Self::Checks { .. } => {
                 self.is_final()
                     || matches!(
@@ -170,6 +182,9 @@ impl Engine<'_> {
             }
             Phase::Final(pass) => self.advance_final_pass(pass),
             Phase::Wait { next, at_ns } if self.cx.now_ns >= at_ns => Some(Phase::Final(next)),
+            Phase::Hold { pass, until_ns } => {
+                (self.cx.now_ns >= until_ns).then(|| self.end_hold(pass))
+            }
             Phase::Update(pass) => self.advance_updates(pass),
             Phase::Shutdown => self.advance_shutdown().then(|| self.phase_after_workload()),
             Phase::Checks { .. } if self.final_checks.are_decided() => {
@@ -300,6 +315,7 @@ impl Engine<'_> {
             Phase::Ready { at_ns } | Phase::Wait { at_ns, .. } => {
                 self.cx.timers.schedule(at_ns, Timer::Phase);
             }
+            Phase::Hold { until_ns, .. } => self.cx.timers.schedule(until_ns, Timer::Phase),
             Phase::Shutdown => self.start_shutdown(),
             Phase::Checks { .. } => {
                 self.record_stranded_servers();

@@ -111,7 +111,10 @@ fn storm_fails_even_when_lenient() {
     let node = require!(python_node(FLOODING_NODE));
     let run = RunBuilder::new("broadcast", &node)
         .flag("--node-count", "3")
-        .flag("--time-limit", "5");
+        .flag("--latency", "100")
+        .flag("--recovery", "1.5")
+        .flag("--rate", "50")
+        .flag("--time-limit", "2");
 
     require!(host::virtual_time());
     let outcome = run.switch("--lenient").output();
@@ -123,7 +126,10 @@ fn broadcast_loop_stops_virtual_time_run() {
     let node = require!(python_node(FLOODING_NODE));
     let run = RunBuilder::new("broadcast", &node)
         .flag("--node-count", "3")
-        .flag("--time-limit", "5");
+        .flag("--latency", "100")
+        .flag("--recovery", "1.5")
+        .flag("--rate", "50")
+        .flag("--time-limit", "2");
 
     let outcome = require!(run_until_storm(&run));
 

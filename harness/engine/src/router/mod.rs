@@ -269,6 +269,11 @@ impl Router {
         samples
     }
 
+    /// Returns the mean latency of a message between nodes, without faults.
+    pub(super) fn mean_latency_ns(&self) -> TimeNs {
+        (self.latency.mean_ms * NS_PER_MS as f64) as TimeNs
+    }
+
     /// Returns the number of node-to-node messages in flight, excluding those delayed by a fault.
     pub(super) fn in_flight(&self) -> usize {
         self.in_flight

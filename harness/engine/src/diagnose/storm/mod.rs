@@ -1,17 +1,15 @@
-//! Detects message storms: far more traffic than the client operations can explain.
+//! Detects message storms: traffic that does not die down once the requests have ended (`silence`).
 //!
-//! In virtual time a storm can make one second of the run take arbitrarily long, so it ends the
-//! run. There are four criteria. None is met by a program that sends on a timer, retries, or
-//! replies to every reply:
+//! In virtual time a storm can make one second of the run take arbitrarily long. Three hard limits
+//! therefore end the run early:
 //!
 //! - `LineRate`: tens of thousands of lines in one second, and thousands per operation.
 //! - `Amplification`: thousands of messages in flight at once, and many per operation and link.
-//! - `Sustained`: several messages per link in flight throughout a 100 ms window, although latency
-//!   is a few milliseconds and few operations started.
 //! - `RepeatedDatagrams`: tens of thousands of datagrams in one second, nearly all of them copies.
 
 mod datagrams;
 mod sample;
+mod silence;
 
 use checker::history::EndReason;
 use hardware::socket::Datagram;
@@ -19,12 +17,14 @@ use protocol::Envelope;
 use workloads::event::{Excerpt, Problem, Storm, StormCriterion, Symptom};
 
 use crate::context::Context;
+use crate::phases::Phase;
 use crate::plan::Plan;
 use crate::recorder::ProblemDetails;
 use crate::router::Router;
 use crate::{NS_PER_MS, TimeNs};
 use datagrams::DatagramCounter;
 use sample::{MessageKind, Sample};
+use silence::SilentTraffic;
 
 /// Storm threshold in virtual time, in lines per second from all nodes. It only applies if the
 /// client operations do not explain the traffic.
@@ -54,16 +54,9 @@ const SAMPLE_SIZE: u64 = 1_000;
 /// them.
 const MAX_IN_FLIGHT: usize = 10_000;
 
-/// Allowed messages in flight per link and operation, at the default latency.
-const MAX_IN_FLIGHT_PER_OP: usize = 5;
-
-/// The same limit with `--latency`, where a node may retry many times before a response arrives.
-const MAX_IN_FLIGHT_PER_OP_WITH_LATENCY: usize = 20;
-
-/// Number of messages per link that counts as a storm if that many stay in flight for a whole
-/// window. Each operation started in the window allows one more. Nodes that reply to every reply
-/// keep two in flight.
-const SUSTAINED_THRESHOLD_PER_LINK: usize = 10;
+/// Allowed messages in flight per link and operation. A node may retry many times before a response
+/// arrives.
+const MAX_IN_FLIGHT_PER_OP: usize = 20;
 
 /// Messages per link and client operation that a run may send without a warning about excess
 /// messages.
@@ -73,7 +66,6 @@ const ALLOWED_MESSAGES_PER_OP: u64 = 5;
 const ALLOWED_MESSAGES_PER_SECOND: u64 = 50;
 
 const SECOND_NS: TimeNs = 1_000 * NS_PER_MS;
-const WINDOW_NS: TimeNs = 100 * NS_PER_MS;
 
 /// Detects message storms from the lines written per second and the messages in flight.
 pub(crate) struct StormDetector {
@@ -87,12 +79,7 @@ pub(crate) struct StormDetector {
     datagrams_by_node: Vec<DatagramCounter>,
     sample: Sample,
     links: usize,
-    /// Whether the run uses the default latency, under which few messages are in flight.
-    has_default_latency: bool,
-    window: u64,
-    /// The minimum number of messages in flight during the current window.
-    min_in_flight: usize,
-    ops_before_window: usize,
+    silence: Option<SilentTraffic>,
     is_reported: bool,
 }
 
@@ -100,7 +87,7 @@ impl StormDetector {
     /// Creates a detector. `limit` is in lines per second, and defaults to the real-time threshold.
     pub(crate) fn new(plan: &Plan, limit: Option<u64>) -> Self {
         let nodes = plan.layout.ids.len();
-        let links = nodes * nodes.saturating_sub(1);
+        let links = link_count(nodes);
         Self {
             limit: limit
                 .unwrap_or(MAX_LINES_PER_REAL_SECOND)
@@ -112,12 +99,8 @@ impl StormDetector {
             lines_by_node: vec![0; nodes],
             datagrams_by_node: vec![DatagramCounter::default(); nodes],
             sample: Sample::default(),
-            // A single node can still send messages to itself.
-            links: links.max(1),
-            has_default_latency: plan.options.latency.is_none(),
-            window: 0,
-            min_in_flight: 0,
-            ops_before_window: 0,
+            links,
+            silence: None,
             is_reported: false,
         }
     }
@@ -164,44 +147,45 @@ impl StormDetector {
         }
     }
 
-    /// Updates the window's minimum with the number of messages in flight after a delivery.
-    pub(crate) fn on_delivery(&mut self, in_flight: usize) {
-        self.min_in_flight = self.min_in_flight.min(in_flight);
+    /// Checks the limit on the `count` messages in flight after `ops` operations.
+    fn check_in_flight(&self, count: usize, ops: u64) -> Option<StormCriterion> {
+        let ops = usize::try_from(ops).unwrap_or(usize::MAX);
+        let allowed = (MAX_IN_FLIGHT_PER_OP * self.links).saturating_mul(ops);
+        (count > allowed.max(MAX_IN_FLIGHT)).then_some(StormCriterion::Amplification(count))
     }
 
-    /// Detects a storm from the `count` messages in flight, given that clients have invoked `ops`
-    /// operations.
-    fn check_in_flight(
-        &mut self,
-        now_ns: TimeNs,
-        count: usize,
-        ops: u64,
-    ) -> Option<StormCriterion> {
-        let ops = usize::try_from(ops).unwrap_or(usize::MAX);
-        let per_op = if self.has_default_latency {
-            MAX_IN_FLIGHT_PER_OP
-        } else {
-            MAX_IN_FLIGHT_PER_OP_WITH_LATENCY
-        };
-        let allowed = (per_op * self.links).saturating_mul(ops);
-        if count > allowed.max(MAX_IN_FLIGHT) {
-            return Some(StormCriterion::Amplification(count));
-        }
+    /// Records that the nodes get no request for the next `silence_ns`.
+    pub(crate) fn on_silence(&mut self, cx: &Context<'_>, router: &Router, silence_ns: TimeNs) {
+        let nodes = self.lines_by_node.len();
+        self.silence = SilentTraffic::new(nodes, cx.now_ns, silence_ns, router.mean_latency_ns());
+    }
 
-        let window = now_ns / WINDOW_NS;
-        if window == self.window {
+    /// Records the delivery of a message between nodes.
+    pub(crate) fn on_delivery(&mut self, cx: &Context<'_>, router: &Router) {
+        if let Some(silence) = &mut self.silence {
+            silence.on_delivery(cx.now_ns, router.in_flight());
+        }
+    }
+
+    /// Returns a time if the traffic of the silence may be a storm. The caller must deliver no
+    /// message between nodes until then, and call [`Self::end_hold`].
+    pub(crate) fn try_hold(&mut self, cx: &Context<'_>, router: &Router) -> Option<TimeNs> {
+        if self.is_reported {
             return None;
         }
+        self.silence
+            .as_mut()?
+            .try_hold(cx.now_ns, router.in_flight())
+    }
 
-        let min_in_flight = self.min_in_flight;
-        let recent_ops = ops - self.ops_before_window;
-        self.window = window;
-        self.min_in_flight = count;
-        self.ops_before_window = ops;
-
-        let is_sustained = self.has_default_latency
-            && min_in_flight >= self.links * (SUSTAINED_THRESHOLD_PER_LINK + recent_ops);
-        is_sustained.then_some(StormCriterion::Sustained(min_in_flight))
+    /// Reports a storm if the nodes fell quiet while their messages were held back.
+    pub(crate) fn end_hold(&mut self, cx: &mut Context<'_>, router: &Router, ops: u64) {
+        if let Some(silence) = self.silence.take()
+            && let Some(per_second) = silence.endless_rate(router.in_flight())
+        {
+            let criterion = StormCriterion::Endless { per_second };
+            self.report_storm(cx, router, self.busiest_node(), criterion, ops);
+        }
     }
 
     /// Returns the node that wrote the most lines in this second. Ties go to the lowest index.
@@ -233,9 +217,10 @@ impl StormDetector {
                 limit: self.limit,
                 node_lines: self.lines_by_node[self.busiest_node()],
             })
+        } else if matches!(cx.phase, Phase::Hold { .. }) {
+            None
         } else {
-            let count = router.in_flight();
-            self.check_in_flight(cx.now_ns, count, ops)
+            self.check_in_flight(router.in_flight(), ops)
         };
         if let Some(criterion) = criterion {
             self.report_storm(cx, router, self.busiest_node(), criterion, ops);
@@ -319,6 +304,11 @@ impl StormDetector {
         }
         cx.report_problem(busiest, Problem::MessageStorm, symptom, details);
     }
+}
+
+/// Returns the number of directed links. A single node can still send messages to itself.
+fn link_count(nodes: usize) -> usize {
+    (nodes * nodes.saturating_sub(1)).max(1)
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! Tests for the storm thresholds, and for heavy traffic that is not a storm.
 
+use serde_json::{Value, json};
 use workloads::event::NodeEventKind;
 use workloads::random::Seed;
 use workloads::{Event, RunOptions, scenario_by_name};
@@ -13,7 +14,8 @@ const GOSSIP: &[u8] = br#"{"src":"n0","dest":"n1","body":{"type":"gossip","all":
 /// Returns a plan with two nodes and no client operations.
 fn plan(latency: Option<f64>) -> Plan {
     let options = RunOptions {
-        workload: "echo".to_owned(),
+        workload: "g-counter".to_owned(),
+        time_limit: 0.1,
         node_count: 2,
         rate: 0.0,
         latency,
@@ -23,7 +25,7 @@ fn plan(latency: Option<f64>) -> Plan {
 }
 
 fn new_engine(plan: &Plan, lines_per_second: Option<u64>) -> Engine<'_> {
-    let workload = scenario_by_name("echo").expect("a workload");
+    let workload = scenario_by_name("g-counter").expect("a workload");
     let limits = HostLimits {
         max_concurrent_starts: 2,
         language: None,
@@ -177,44 +179,92 @@ fn non_peer_storms_get_specific_hints() {
     );
 }
 
-/// Runs two nodes that send `first` messages after `init`, and `replies` messages for each one they
-/// receive. Returns the storm report and its time, if there is one within half a second.
-fn run_gossip(first: usize, replies: usize) -> Option<(String, TimeNs)> {
-    let plan = plan(None);
-    let mut engine = new_engine(&plan, Some(MAX_LINES_PER_VIRTUAL_SECOND));
-    let mut out = start_nodes(&mut engine);
-
-    let mut now_ns = 0;
-    while now_ns < SECOND_NS / 2 {
-        for output in std::mem::take(&mut out) {
-            if let Some(report) = storm_report(&output) {
-                return Some((report, now_ns));
-            }
-            let Output::Send(node, line) = output else {
-                continue;
-            };
-
-            let is_init = String::from_utf8_lossy(&line).contains("\"init\"");
-            if is_init {
-                engine.step(now_ns, Input::Line(node, INIT_OK_BY_NODE[node]), &mut out);
-            }
-            let count = if is_init { first } else { replies };
-            for _ in 0..count {
-                engine.step(now_ns, Input::Line(node, GOSSIP_BY_NODE[node]), &mut out);
-            }
-        }
-        if out.is_empty() {
-            now_ns = engine.next_deadline_ns().expect("the end of the run");
-            engine.step(now_ns, Input::Tick, &mut out);
-        }
-    }
-    None
+/// The traffic of two nodes of a counter that gets no updates.
+#[derive(Default, Clone, Copy)]
+struct Traffic {
+    latency_ms: Option<f64>,
+    /// The messages that each node sends after `init`.
+    first: usize,
+    /// The messages that it sends for each one that it receives.
+    replies: usize,
+    /// The time at which it stops replying.
+    replies_end_ns: Option<TimeNs>,
+    /// The period of a timer that sends one message.
+    period_ms: Option<u64>,
 }
 
-const INIT_OK_BY_NODE: [&[u8]; 2] = [
-    br#"{"src":"n0","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}"#,
-    br#"{"src":"n1","dest":"c0","body":{"type":"init_ok","in_reply_to":2}}"#,
-];
+impl Traffic {
+    /// Returns the lines that a node writes when it receives `line`.
+    fn respond(self, now_ns: TimeNs, node: usize, line: &[u8]) -> Vec<Vec<u8>> {
+        let message: Value = serde_json::from_slice(line).expect("a message");
+        let kind = message["body"]["type"].as_str().expect("a type");
+        let count = match kind {
+            "init" => self.first,
+            "gossip" if self.replies_end_ns.is_none_or(|end_ns| now_ns < end_ns) => self.replies,
+            _ => 0,
+        };
+
+        let mut lines = vec![GOSSIP_BY_NODE[node].to_vec(); count];
+        if kind != "gossip" {
+            let request_id = &message["body"]["msg_id"];
+            let body = json!({"type": format!("{kind}_ok"), "in_reply_to": request_id, "value": 0});
+            let response = json!({"src": message["dest"], "dest": message["src"], "body": body});
+            lines.insert(0, response.to_string().into());
+        }
+        lines
+    }
+
+    /// Performs a whole run. Returns the storm report and its time, if there is one.
+    fn run(self) -> Option<(String, TimeNs)> {
+        let mut plan = plan(self.latency_ms);
+        if self.latency_ms.is_none() {
+            plan.options.recovery = 0.5;
+        }
+        let mut engine = new_engine(&plan, Some(MAX_LINES_PER_VIRTUAL_SECOND));
+        let mut out = start_nodes(&mut engine);
+
+        let period_ns = self.period_ms.map_or(TimeNs::MAX, |ms| ms * NS_PER_MS);
+        let mut timer_ns = period_ns;
+        let mut now_ns = 0;
+        loop {
+            for output in std::mem::take(&mut out) {
+                if let Some(report) = storm_report(&output) {
+                    return Some((report, now_ns));
+                }
+                match output {
+                    Output::Done => return None,
+                    Output::Send(node, received) => {
+                        for line in self.respond(now_ns, node, &received) {
+                            engine.step(now_ns, Input::Line(node, &line), &mut out);
+                        }
+                    }
+                    _ => {}
+                }
+            }
+
+            if out.is_empty() {
+                now_ns = timer_ns.min(engine.next_deadline_ns().expect("the end of the run"));
+                engine.step(now_ns, Input::Tick, &mut out);
+            }
+            if now_ns == timer_ns {
+                timer_ns += period_ns;
+                for (node, line) in GOSSIP_BY_NODE.into_iter().enumerate() {
+                    engine.step(now_ns, Input::Line(node, line), &mut out);
+                }
+            }
+        }
+    }
+}
+
+/// Returns traffic in which every message causes another one.
+fn exchanges(first: usize, latency_ms: Option<f64>) -> Traffic {
+    Traffic {
+        latency_ms,
+        first,
+        replies: 1,
+        ..Traffic::default()
+    }
+}
 
 const GOSSIP_BY_NODE: [&[u8]; 2] = [
     GOSSIP,
@@ -223,29 +273,50 @@ const GOSSIP_BY_NODE: [&[u8]; 2] = [
 
 #[test]
 fn ping_pong_is_not_a_storm() {
-    assert_eq!(run_gossip(2, 1), None);
+    assert_eq!(exchanges(2, None).run(), None);
 }
 
 #[test]
-fn sustained_traffic_is_detected_quickly() {
-    let (report, at_ns) = run_gossip(20, 1).expect("a storm");
-    insta::assert_snapshot!(
-        report,
-        @"n0: Message storm: the traffic never dies down. After 0.2 s (before the first \
-          operation), the number of messages in flight between nodes had stayed at or above 21. \
-          Of the last 39, 100% had type `gossip`, most often from n0 to n1, such as \
-          `{\"type\":\"gossip\",\"all\":[7]}`. The run was stopped. The usual cause is forwarding \
-          every message to every peer, including duplicates. Forward only new values, and do not \
-          reply to replies."
-    );
-    assert!(at_ns <= 3 * WINDOW_NS, "{at_ns}");
+fn endless_exchanges_are_a_storm_at_any_latency() {
+    assert!(exchanges(40, None).run().is_some());
+    assert!(exchanges(40, Some(900.0)).run().is_some());
+
+    let growing = Traffic {
+        period_ms: Some(230),
+        ..exchanges(0, Some(100.0))
+    };
+    let (report, _) = growing.run().expect("a storm");
+    insta::assert_snapshot!(report);
+}
+
+#[test]
+fn periodic_gossip_that_fills_the_network_is_not_a_storm() {
+    let gossip = Traffic {
+        latency_ms: Some(500.0),
+        period_ms: Some(10),
+        ..Traffic::default()
+    };
+    assert_eq!(gossip.run(), None);
+}
+
+#[test]
+fn backlog_that_drains_is_not_a_storm() {
+    let backlog = Traffic {
+        replies_end_ns: Some(9 * SECOND_NS),
+        ..exchanges(40, Some(200.0))
+    };
+    assert_eq!(backlog.run(), None);
 }
 
 #[test]
 fn amplification_is_detected_quickly() {
-    let (report, at_ns) = run_gossip(1, 2).expect("a storm");
+    let doubling = Traffic {
+        replies: 2,
+        ..exchanges(1, None)
+    };
+    let (report, at_ns) = doubling.run().expect("a storm");
     assert!(report.contains("messages are multiplying"), "{report}");
-    assert!(at_ns <= 2 * WINDOW_NS, "{at_ns}");
+    assert!(at_ns <= SECOND_NS / 5, "{at_ns}");
 }
 
 #[test]
@@ -255,8 +326,8 @@ fn thresholds_scale_with_op_count() {
         |ops| (0..60_000).any(|now_ns| detector.on_line(now_ns, 0, GOSSIP, ops, 0));
     assert!(!detects_storm(25), "fewer than 5000 lines per operation");
     assert!(detects_storm(20), "up to 6000 lines per operation");
-    assert_eq!(detector.check_in_flight(0, 20_000, 2_000), None);
-    assert_ne!(detector.check_in_flight(0, 20_001, 2_000), None);
+    assert_eq!(detector.check_in_flight(20_000, 500), None);
+    assert_ne!(detector.check_in_flight(20_001, 500), None);
 }
 
 #[test]
