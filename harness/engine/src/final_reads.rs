@@ -18,7 +18,7 @@ use crate::plan::PlannedFault;
 const SILENCE_NS: TimeNs = 10_000 * NS_PER_MS;
 /// The delay after the first pass. It doubles with every pass.
 const INITIAL_BACKOFF_NS: TimeNs = 100 * NS_PER_MS;
-/// The longest delay in a run without silence, which measures the time of the recovery.
+/// The longest delay between reads that measure the time of a recovery.
 const MAX_BACKOFF_NS: TimeNs = 1000 * NS_PER_MS;
 /// The delay after a final task has failed. Each attempt starts a process, so it quadruples.
 const INITIAL_TASK_BACKOFF_NS: TimeNs = 500 * NS_PER_MS;
@@ -44,7 +44,7 @@ pub(super) struct FinalPass {
 impl Engine<'_> {
     /// Gives the nodes `recovery` seconds from now, and returns the phase that leads to `first`.
     pub(super) fn start_recovery_period(&mut self, first: FinalPass) -> Phase {
-        let silence_ns = self.silence_ns();
+        let silence_ns = self.silence_ns(first);
         self.storm.on_silence(&self.cx, &self.router, silence_ns);
 
         let at_ns = self.cx.now_ns + silence_ns;
@@ -61,26 +61,28 @@ impl Engine<'_> {
         (self.plan.options.recovery * 1e9) as TimeNs
     }
 
-    /// Returns the time for which the nodes get no request before the first final read.
-    fn silence_ns(&self) -> TimeNs {
-        let recovery_ns = self.recovery_ns();
-        // Later reads would follow in any case, and campaigns measure how soon servers recover.
-        let are_servers_polled = self.plan.layout.has_network && recovery_ns > SILENCE_NS;
-        if !self.cx.checks.is_eventual()
-            || are_servers_polled
-            || self.clients.updates_in_every_pass(&self.cx)
-        {
+    /// Returns the time for which the nodes get no request before the pass `first`.
+    fn silence_ns(&self, first: FinalPass) -> TimeNs {
+        if !self.cx.checks.is_eventual() || self.clients.updates_in_every_pass(&self.cx) {
             return 0;
         }
 
+        let recovery_ns = self.recovery_ns();
         // Only requests bring the stale view of a service closer to the latest value.
-        if !self.services.used().any(Service::allows_stale_reads) {
-            recovery_ns.min(SILENCE_NS)
-        } else if self.workload.converges_without_reads() {
-            recovery_ns
-        } else {
-            0
+        if self.services.used().any(Service::allows_stale_reads) {
+            return if self.workload.converges_without_reads() {
+                recovery_ns
+            } else {
+                0
+            };
         }
+
+        // Idle time is expensive in these runs, and further reads would follow it in any case.
+        let is_expensive = self.plan.layout.has_network || self.plan.options.explore.is_some();
+        if first.is_after_updates || (is_expensive && recovery_ns > SILENCE_NS) {
+            return 0;
+        }
+        recovery_ns.min(SILENCE_NS)
     }
 
     /// Runs the final tasks once the clients are idle, and then starts the next round of reads.
@@ -181,9 +183,9 @@ impl Engine<'_> {
         let doublings = pass.pass.min(MAX_BACKOFF_DOUBLINGS);
         if self.repeats_final_tasks() {
             INITIAL_TASK_BACKOFF_NS << (2 * doublings)
-        } else if !pass.is_after_silence {
+        } else if !pass.is_after_silence && !pass.is_after_updates {
             (INITIAL_BACKOFF_NS << doublings).min(MAX_BACKOFF_NS)
-        } else if self.clients.is_final_pass_answered() {
+        } else if pass.is_after_silence && self.clients.is_final_pass_answered() {
             self.cx.now_ns - pass.period_start_ns
         } else {
             INITIAL_BACKOFF_NS << doublings
