@@ -41,6 +41,7 @@ pub(super) fn fcntl(world: &mut World, call: &Syscall) -> SyscallAction {
             ),
             None => fail_with(libc::EFAULT),
         },
+        libc::F_SETFL => pipes::set_output_flags(world, call),
         libc::F_SETPIPE_SZ => pipes::resize(world, call),
         F_SETSIG => {
             world.failures.on_signal_requested(argument);
@@ -119,6 +120,7 @@ fn to_virtual(world: &World, call: &Syscall, id: i32) -> i32 {
 
 pub(super) fn ioctl(world: &mut World, call: &Syscall) -> SyscallAction {
     match u64::from(call.args[1] as u32) {
+        libc::FIONBIO => pipes::set_output_flags(world, call),
         libc::FIONREAD => SyscallAction::PassThrough,
         libc::SIOCGIFNAME..libc::SIOCSIFTXQLEN => net::ioctl(world, call),
         _ => unclassified(world, call),

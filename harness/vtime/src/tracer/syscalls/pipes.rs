@@ -3,7 +3,7 @@
 //! All pipes of a user share one quota. Beyond it, Linux creates small pipes and refuses to enlarge
 //! them, so a correct program could block forever. See "Pipe capacity" in pipe(7).
 
-use super::{Syscall, SyscallAction, fail_with};
+use super::{Syscall, SyscallAction, fail_with, fd_probe};
 use crate::failure::HostFault;
 use crate::sys::fd::MAX_PIPE_BYTES;
 use crate::tracer::World;
@@ -35,6 +35,22 @@ pub(super) fn resize(world: &mut World, call: &Syscall) -> SyscallAction {
     }
     world.failures.has_resized_pipe = true;
     SyscallAction::Return(result)
+}
+
+/// Handles `F_SETFL` and `FIONBIO` on stdout and stderr, whose pipes stay blocking.
+///
+/// A real reader keeps up with the writer, but the tracer waits for it to block. Node.js would get
+/// `EAGAIN` after 64 KiB, and lose the rest of its output in `process.exit`.
+pub(super) fn set_output_flags(world: &World, call: &Syscall) -> SyscallAction {
+    let target = fd_probe::fd_target(call, call.int_arg(0));
+    if world
+        .nodes
+        .is_output_pipe(world.node_index(call.thread), &target)
+    {
+        SyscallAction::Return(0)
+    } else {
+        SyscallAction::PassThrough
+    }
 }
 
 /// Records a failure of the machine if the caller's pipe `fd` is smaller than usual.

@@ -10,11 +10,13 @@ const F_SET_RW_HINT: i32 = 1036;
 const F_DUPFD_QUERY: i32 = 1027;
 const F_CREATED_QUERY: i32 = 1028;
 
+/// A call on stdout or stderr.
+const IS_OUTPUT: Condition = OneOf(0, &[libc::STDOUT_FILENO, libc::STDERR_FILENO]);
+
 const DETERMINISTIC_FCNTL: Condition = OneOf(
     1,
     &[
         libc::F_GETFL,
-        libc::F_SETFL,
         libc::F_GETFD,
         libc::F_SETFD,
         libc::F_DUPFD,
@@ -37,6 +39,7 @@ const UNSUPPORTED_FCNTL: Condition = OneOf(1, &[libc::F_SETLEASE, libc::F_NOTIFY
 
 pub(super) const FCNTL_NEEDS_HANDLER: Condition = Not(&Any(&[
     DETERMINISTIC_FCNTL,
+    All(&[Equals(1, libc::F_SETFL), Not(&IS_OUTPUT)]),
     ABSENT_FCNTL,
     UNSUPPORTED_FCNTL,
 ]));
@@ -59,6 +62,7 @@ const DETERMINISTIC_IOCTL: Condition = Any(&[
     All(&[
         AtLeast(1, libc::TCGETS as u32),
         Not(&AtLeast(1, libc::FIOQSIZE as u32)),
+        Not(&All(&[IS_OUTPUT, Equals(1, libc::FIONBIO as i32)])),
         // This one may have to wait for the traffic within a host.
         Not(&All(&[
             Condition::OnNetwork,
