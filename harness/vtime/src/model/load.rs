@@ -2,7 +2,8 @@
 //!
 //! A test may run a client as fast as it can until some seconds have passed. If work were free,
 //! that would never end. CPU time differs between runs, so work is measured by what a replay
-//! repeats exactly: wake-ups of threads, and the memory that Go allocates. Each has a fixed price.
+//! repeats exactly: wake-ups of threads, loopback traffic and the memory that Go allocates. Each
+//! has a fixed price.
 //!
 //! A process pays from a token bucket that waiting refills. The work of a program that mostly waits
 //! therefore takes no time, and an added print changes nothing.
@@ -12,6 +13,8 @@ use crate::command::TimeNs;
 
 /// The price of blocking a thread and waking it again.
 pub(crate) const WAKEUP_NS: TimeNs = 4_000;
+/// The price of sending something over TCP within a host.
+pub(crate) const LOOPBACK_NS: TimeNs = 20_000;
 
 /// The capacity of the bucket.
 const MAX_FREE_NS: TimeNs = 10_000_000;

@@ -10,6 +10,7 @@ use crate::command::TimeNs;
 use crate::memory::TraceeMemory;
 use crate::model::burst::Burst;
 use crate::model::clock::add_timer_slack;
+use crate::model::load::{LOOPBACK_NS, WAKEUP_NS};
 use crate::sys::trace;
 use crate::sys::trace::{Stop, WaitResult};
 
@@ -135,6 +136,7 @@ impl World {
         let must_wait = self.must_await_loopback(id);
         self.thread_mut(id).has_awaited_loopback = must_wait;
         if must_wait {
+            self.charge_wait(id, LOOPBACK_NS);
             self.postpone_syscall(id, self.now_ns);
             return;
         }
@@ -245,7 +247,7 @@ impl World {
             deadline_ns = Some(add_timer_slack(requested_ns));
         }
         if !is_retry {
-            self.charge_wait(id);
+            self.charge_wait(id, WAKEUP_NS);
         }
         self.park(id, wait, deadline_ns);
         if is_retry {

@@ -10,7 +10,6 @@ use crate::model::clock::{
     ClockKind, NodeClock, RESOLUTION_NS, busy_read_jitter_ns, loop_read_cost_ns, read_cost_ns,
 };
 use crate::model::go_heap::HeapCounter;
-use crate::model::load::WAKEUP_NS;
 use crate::model::timers::{ExpiredTimer, Timer};
 use crate::sys::fd::eventfd_add;
 
@@ -152,8 +151,8 @@ impl World {
     }
 
     /// Charges a busy process for a thread that blocks.
-    pub(super) fn charge_wait(&mut self, id: ThreadId) {
-        let cost_ns = self.charge_load(id, WAKEUP_NS);
+    pub(super) fn charge_wait(&mut self, id: ThreadId, price_ns: TimeNs) {
+        let cost_ns = self.charge_load(id, price_ns);
         if cost_ns > 0 {
             self.try_hold_process(id);
         }
