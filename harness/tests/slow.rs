@@ -34,6 +34,7 @@ mod reports;
 mod scenarios;
 #[cfg(target_os = "linux")]
 mod security;
+mod simulation;
 mod suites {
     mod basic;
     mod clusters;

@@ -13,9 +13,9 @@ fn files_and_sockets_behave_as_on_linux() {
     env.write("kernel.py", KERNEL);
 
     env.assert_prints(
-        &format!("{TEST} -- python3 kernel.py Files Writes Locks"),
+        &format!("{TEST} -- python3 kernel.py Files Writes Loopback Pipes Locks"),
         0,
-        "PASS: 7 tests passed ...",
+        "PASS: 13 tests passed ...",
     );
     env.assert_prints(
         &format!("{TEST} -- python3 kernel.py Urgent"),
@@ -36,23 +36,6 @@ fn programs_in_their_own_directories_have_ordinary_files_too() {
     );
 
     env.assert_succeeds(&format!("{TEST} s.toml"));
-}
-
-#[test]
-fn busy_client_makes_time_pass_reproducibly() {
-    require!(support::host::exact_replay());
-    let env = require!(TestEnv::with_tools(&["go"]));
-    write_go_module(&env, "");
-    env.write(
-        "counter/counter_test.go",
-        include_str!("../fixtures/commands/busy_test.go"),
-    );
-
-    env.assert_prints(
-        &format!("{TEST} --verify -- go test ./..."),
-        0,
-        "... Note: test: was constantly busy... let the loop sleep",
-    );
 }
 
 #[test]

@@ -1,0 +1,61 @@
+//! Work takes about as long as it does on a slow real machine.
+
+use support::{Skip, require};
+
+use super::{assert_verdict, set_up};
+
+#[test]
+fn busy_python_tests_meet_their_deadlines() {
+    let env = require!(set_up(&[]));
+    assert_verdict(
+        &env,
+        "test --seed 1 -- python3 -m unittest test_handover test_work",
+        "valid",
+    );
+}
+
+#[test]
+fn fake_clock_does_not_overtake_loopback() {
+    let env = require!(set_up(&[]));
+    assert_verdict(
+        &env,
+        "test --seed 1 --verify -- python3 -m unittest test_fake_clock",
+        "valid",
+    );
+}
+
+#[test]
+fn busy_asyncio_node_works_off_its_backlog() {
+    let env = require!(set_up(&[]));
+    assert_verdict(
+        &env,
+        "grade backlog.toml --seed 1 --bin asyncio_backlog.py",
+        "valid",
+    );
+}
+
+#[test]
+fn allocations_of_go_take_time_reproducibly() {
+    require!(Skip::unless(
+        std::env::consts::ARCH == "x86_64",
+        "it needs x86-64"
+    ));
+    let env = require!(set_up(&["go"]));
+    env.write("go.mod", "module lab\n\ngo 1.19\n");
+
+    let run = assert_verdict(&env, "test --seed 1 --verify -- go test", "valid");
+
+    assert_eq!(run["determinism"], "exact", "{run:#}");
+}
+
+#[test]
+fn failure_says_how_much_time_was_charged() {
+    let env = require!(set_up(&[]));
+    env.write("busy.py", "import time\nend = time.time() + 0.3\nwhile time.time() < end: pass\ntime.sleep(1)\nexit(1)");
+
+    env.assert_prints(
+        "splitbrain test --seed 1 -- python3 busy.py",
+        1,
+        "... test was charged 0.3 s of virtual time ... in a run of 1.3 s",
+    );
+}
