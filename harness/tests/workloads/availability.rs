@@ -181,7 +181,9 @@ fn every_built_in_suite_waits_ten_seconds_for_convergence() {
 
     for item in suites.chain(workload_suites).flat_map(|suite| suite.items) {
         if let ItemKind::Run(run) = item.kind {
-            assert!(run.options.recovery >= 10.0, "{}", item.id);
+            // A limit on the latency is a stricter deadline.
+            let needed_s = run.options.max_latency_max.map_or(10.0, |ms| ms / 1e3);
+            assert!(run.options.recovery >= needed_s, "{}", item.id);
         }
     }
 }
