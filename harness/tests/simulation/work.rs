@@ -51,7 +51,14 @@ fn allocations_of_go_take_time_reproducibly() {
 #[test]
 fn failure_says_how_much_time_was_charged() {
     let env = require!(set_up(&[]));
-    env.write("busy.py", "import time\nend = time.time() + 0.3\nwhile time.time() < end: pass\ntime.sleep(1)\nexit(1)");
+    env.write(
+        "busy.py",
+        "import time
+end = time.time() + 0.3
+while time.time() < end: pass
+time.sleep(1)
+exit(1)",
+    );
 
     env.assert_prints(
         "splitbrain test --seed 1 -- python3 busy.py",
