@@ -95,6 +95,10 @@ pub(super) fn embed_in_item(
     dir: &Path,
     settings: &Settings,
 ) -> Result<(), FatalError> {
+    if item.files.is_empty() {
+        return Ok(());
+    }
+
     let mut tables = Vec::new();
     for name in &item.files {
         let mut remaining_bytes = MAX_BYTES;
@@ -117,12 +121,14 @@ pub(super) fn embed_in_item(
             });
         }
     }
-    if tables.is_empty() {
-        return Ok(());
-    }
 
+    let replaced = item.files.clone();
+    let additions = toml! {
+        file = tables
+        embedded.replaced = replaced
+    };
     let base = resolve_scenario(&item.options).expect("the suite has been loaded");
-    let scenario = extend_scenario(base, None, toml! { file = tables })
+    let scenario = extend_scenario(base, None, additions)
         .map_err(|errors| FatalError::invalid_file("scenario", &base.name, &errors))?;
     item.options.workload_text = scenario.run_options().workload_text;
     Ok(())

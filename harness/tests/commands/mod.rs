@@ -5,13 +5,17 @@
 //! - `linux`: the behavior of the kernel and the passage of time.
 //! - `seeds`: exploration, and the table of tests.
 //! - `points`: a course's own tests.
+//! - `given_files`: the teacher's files in a submission.
 
 mod builds;
+mod given_files;
 mod linux;
 mod points;
 mod project;
 mod seeds;
 
+use results::document::ClassDocument;
+use serde_json::Value;
 use support::test_env::TestEnv;
 
 const TEST: &str = "splitbrain test --seed 1";
@@ -21,4 +25,21 @@ fn write_go_module(env: &TestEnv, functions: &str) {
     env.write("go.mod", "module example\n\ngo 1.19\n");
     let source = format!("package counter\nimport \"testing\"\n{functions}\n");
     env.write("counter/counter_test.go", &source);
+}
+
+/// Writes `lab.toml`, whose only item has these keys.
+fn write_suite(env: &TestEnv, keys: &str) {
+    let suite = format!(
+        "suite = {{ name = 'lab', title = 'Lab' }}\n[[item]]\nid = 'a'\nkind = 'run'\n{keys}"
+    );
+    env.write("lab.toml", &suite);
+}
+
+/// Returns the points of each student, or `None` for one who is not graded.
+fn scores(class: &Value) -> Vec<Option<u32>> {
+    let class: ClassDocument = serde_json::from_value(class.clone()).expect("a class");
+    let submissions = class.submissions.iter();
+    submissions
+        .map(|submission| submission.grade.score())
+        .collect()
 }

@@ -4,12 +4,7 @@ use serde_json::Value;
 use support::require;
 use support::test_env::TestEnv;
 
-fn write_suite(env: &TestEnv, keys: &str) {
-    let suite = format!(
-        "suite = {{ name = 'lab', title = 'Lab' }}\n[[item]]\nid = 'a'\nkind = 'run'\n{keys}"
-    );
-    env.write("lab.toml", &suite);
-}
+use super::write_suite;
 
 fn verdicts(grade: &Value) -> Vec<&Value> {
     let items = grade["items"].as_array().expect("an array");
@@ -88,6 +83,7 @@ fn keys_of_a_command_are_validated() {
         ("command = ['true']\ntests.A = 1\npoints = 2", 78),
         ("command = ['true']\ndir = '..'", 78),
         ("command = ['true']\nfiles = ['../a']", 78),
+        ("command = ['true']\nfiles = ['.']", 78),
         ("command = ['true']\nfiles = ['missing']", 66),
     ] {
         write_suite(&env, keys);

@@ -160,6 +160,9 @@ impl RawRun {
         }
         for path in &self.run.files {
             cursor.validate_relative_path("files", path);
+            if path.split('/').all(|part| matches!(part, "" | ".")) {
+                cursor.error("files", "list the files and directories by name");
+            }
         }
 
         let text = Scenario::text_for_command(command, self.dir.as_deref().unwrap_or("."), test);

@@ -12,6 +12,7 @@ use results::untrusted::UntrustedDir;
 use sandbox::lookup;
 use vtime::HIDDEN_PREFIX;
 use walkdir::WalkDir;
+use workloads::Scenario;
 
 use super::downloads::PackageManager;
 use super::test_build::TESTS_DIR;
@@ -35,10 +36,11 @@ pub(super) struct Checkout {
 }
 
 impl Checkout {
-    /// Walks the project of `command`. The scenario adds `given_files` to it, by relative path.
+    /// Walks the project of `command`. `scenario` adds `given_files` to it, by relative path.
     pub(super) fn scan(
         project: &Path,
         command: &[String],
+        scenario: &Scenario,
         given_files: &[String],
         settings: &Settings,
     ) -> io::Result<Self> {
@@ -64,6 +66,7 @@ impl Checkout {
                 checkout.place_private(path)
             } else if !class.is_significant()
                 || is_reserved(relative)
+                || scenario.replaces(relative, is_dir)
                 || is_replaced_test(relative, given_files)
             {
                 Placement::Omit
@@ -101,7 +104,8 @@ impl Checkout {
     /// Keeps what a copy lacks out of `fingerprint`.
     pub(super) fn exclude_omitted(&self, fingerprint: &mut Fingerprint) {
         for path in self.paths_with(Placement::Omit) {
-            if !self.private_paths.contains(path) {
+            // Excluding a link would exclude its target.
+            if !self.private_paths.contains(path) && !lookup::is_symlink(path) {
                 fingerprint.exclude(path);
             }
         }

@@ -64,6 +64,7 @@ impl<'a> Programs<'a> {
             self.checkout = Some(Checkout::scan(
                 project,
                 &process.command,
+                self.scenario,
                 &files,
                 self.settings,
             )?);

@@ -153,6 +153,7 @@ pub(super) fn write_files(
         .iter()
         .filter_map(|process| process.dir.as_ref())
         .filter(|dir| root == Root::Project && !lookup::is_dir(to.join(dir)))
+        .filter(|dir| !programs.scenario.replaces(dir.as_ref(), true))
         .collect();
 
     let handle = UntrustedDir::open(to)?;

@@ -80,7 +80,7 @@ pub(super) fn find_steps(programs: &Programs<'_>, root: Root) -> Vec<Step> {
     // A missing directory is reported by the run.
     if let Some(source) = programs.source_of(root) {
         distinct.retain(|step| match &step.program.dir {
-            Some(dir) => lookup::is_dir(source.join(dir)),
+            Some(dir) => lookup::is_dir(source.join(dir)) || programs.scenario.replaces(dir, true),
             None => true,
         });
     }

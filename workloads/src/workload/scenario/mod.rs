@@ -108,6 +108,8 @@ pub struct Scenario {
     pub embedded_files: BTreeMap<String, String>,
     /// The contents of the files that `files` keys list, by path.
     shipped_files: BTreeMap<String, String>,
+    /// The paths in the `files` of an item, at which nothing of the project is used.
+    replaced_paths: Vec<String>,
     /// The text to add to the report of each kind of anomaly.
     pub(crate) explanations: Vec<(AnomalyKind, String)>,
     /// The names of the nodes. `None` if they are `n0`, `n1`, ..., and their number is an option.
@@ -164,6 +166,7 @@ impl Scenario {
             search_path: Vec::new(),
             embedded_files: BTreeMap::new(),
             shipped_files: BTreeMap::new(),
+            replaced_paths: Vec::new(),
             explanations: Vec::new(),
             node_names: None,
             addresses: Vec::new(),

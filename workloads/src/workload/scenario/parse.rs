@@ -123,6 +123,9 @@ struct Embedded {
     /// The files that `files` keys list, by path.
     #[serde(default)]
     shipped: BTreeMap<String, String>,
+    /// The paths in the `files` of an item. The project's own entries at these paths are left out.
+    #[serde(default)]
+    replaced: Vec<String>,
 }
 
 /// Parses and validates a scenario. `find` loads its workload.
@@ -149,6 +152,7 @@ pub(crate) fn parse(text: &str, find: WorkloadResolver<'_>) -> Result<Scenario, 
             may_avoid_links: header.may_avoid_links,
             embedded_files: raw.embedded.files,
             shipped_files: raw.embedded.shipped,
+            replaced_paths: raw.embedded.replaced,
             explanations: parse_explanations(&mut file.cursor("explain"), raw.explain),
             clients: raw.client,
             redirects: raw.call,

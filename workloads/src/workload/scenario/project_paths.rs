@@ -1,4 +1,4 @@
-//! The paths that the commands of a scenario expect in the project.
+//! The paths that a scenario expects in the project, and those that it replaces.
 
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
@@ -28,14 +28,28 @@ impl Scenario {
 
             let variables = Variables::of_host(&layout.ids[spec.host], spec.host);
             let dir = variables.expand(process.dir.as_deref().unwrap_or_default());
+            let mut dirs = Path::new(&dir).ancestors();
             if let Some(script) = self.required_script(process) {
                 paths.insert(normalize(&Path::new(&dir).join(script)));
-            } else {
-                paths.insert(normalize(dir.as_ref()) + "/");
+            } else if let Some(own_dir) = dirs.find(|dir| !self.replaces(dir, true)) {
+                paths.insert(normalize(own_dir) + "/");
             }
         }
         paths.remove("/");
         paths
+    }
+
+    /// Returns whether the `files` of an item take the place of the project's entry at `path`.
+    ///
+    /// That includes a file or a link where they need a directory. A link would lead them to
+    /// another directory, whose contents are not replaced.
+    #[must_use]
+    pub fn replaces(&self, path: &Path, is_dir: bool) -> bool {
+        let path = PathBuf::from(normalize(path));
+        self.replaced_paths.iter().any(|replaced| {
+            let replaced = PathBuf::from(normalize(replaced.as_ref()));
+            path.starts_with(&replaced) || (!is_dir && replaced.starts_with(&path))
+        })
     }
 
     /// Returns the script that builds or starts a process, unless the scenario may provide it.
