@@ -1,11 +1,12 @@
-//! Checks the runtimes of an item that has failed, before that counts against the program.
+//! Checks the runtimes and the tests of an item that has failed, before that counts against the
+//! program.
 
 use checker::Verdict;
 use results::document::{ItemCause, ItemResult};
-use workloads::suite::Item;
+use workloads::suite::{Item, ItemKind};
 
 use super::{Grader, points};
-use crate::prepare::{PrepareError, Runtime};
+use crate::prepare::{CourseTests, PrepareError, Runtime};
 
 impl Grader<'_> {
     /// Returns `result`, unless the item could not have passed on this machine.
@@ -15,16 +16,29 @@ impl Grader<'_> {
             item.network_scenario().is_none() && result.runs.iter().any(|run| run.stats.ops.ok > 0);
         let is_settled =
             result.verdict == Verdict::Valid || result.cause == ItemCause::MachineFailed;
-        if is_settled || has_responded || self.has_started || self.interrupted {
+        if is_settled || has_responded || self.interrupted {
             return result;
         }
 
-        for runtime in self.runtimes_of(item) {
-            if let Err(error) = self.check_once(runtime).await {
-                return points::unprepared_result(item, &error);
+        match self.run_controls(item).await {
+            Ok(()) => result,
+            Err(error) => points::unprepared_result(item, &error),
+        }
+    }
+
+    async fn run_controls(&mut self, item: &Item) -> Result<(), PrepareError> {
+        if !self.has_started {
+            for runtime in self.runtimes_of(item) {
+                self.check_once(runtime).await?;
             }
         }
-        result
+
+        if let Some(tests) = course_tests(item)
+            && let Some(submission) = &self.request.programs_dir
+        {
+            Box::pin(self.test_control.check(&tests, submission, self.settings)).await?;
+        }
+        Ok(())
     }
 
     async fn check_once(&mut self, runtime: Runtime) -> Result<(), PrepareError> {
@@ -50,4 +64,12 @@ impl Grader<'_> {
         }
         runtimes
     }
+}
+
+fn course_tests(item: &Item) -> Option<CourseTests<'_>> {
+    let ItemKind::Run(run) = &item.kind else {
+        return None;
+    };
+    let scenario = item.network_scenario()?;
+    CourseTests::new(scenario, &scenario.layout(&run.options).ok()?)
 }

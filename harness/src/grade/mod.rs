@@ -39,7 +39,7 @@ use workloads::random::Seed;
 use workloads::suite::transcript::Case;
 use workloads::suite::{Item, ItemKind, Suite};
 
-use crate::prepare::{BuildOptions, PrepareError, Runtime, prepare_program};
+use crate::prepare::{BuildOptions, PrepareError, Runtime, TestControl, prepare_program};
 use crate::program::{Program, Settings, program_argv};
 use crate::run::RunRequest;
 use crate::run::transcript::{Termination, run_transcript};
@@ -223,6 +223,7 @@ struct Grader<'a> {
     has_started: bool,
     /// The result of each control so far.
     controls: Vec<(Runtime, Result<(), PrepareError>)>,
+    test_control: TestControl,
     /// The programs that hit an infinite loop in an earlier run.
     looping_programs: Vec<Program>,
     /// The runs so far, which a later item may reuse.
@@ -248,6 +249,7 @@ impl<'a> Grader<'a> {
             interrupted: false,
             has_started: false,
             controls: Vec::new(),
+            test_control: TestControl::default(),
             looping_programs: Vec::new(),
             finished_runs: Vec::new(),
             timing: None,

@@ -235,6 +235,35 @@ pub(super) async fn confirm_build_error(
     error
 }
 
+/// Runs a known-good command in the sandbox, and returns its stdout.
+pub(super) async fn run_in_empty_dir(
+    program: &Program,
+    settings: &Settings,
+) -> Result<String, PrepareError> {
+    let work_dir = tempfile::tempdir().map_err(machine_error)?;
+    let dir = work_dir.path().join("empty");
+    fs::create_dir(&dir).map_err(machine_error)?;
+
+    let command = BuildCommand {
+        settings,
+        program: Program {
+            dir: Some(dir.clone()),
+            folder: Some(dir.clone()),
+            ..program.clone()
+        },
+        name: "control",
+        logs_dir: work_dir.path(),
+        cpu_limit: RUN_LIMIT,
+    };
+    let log = command.log_path("stdout");
+    let builder = Builder::new(&dir, work_dir.path(), true);
+    let result = builder.run(command, None).await;
+    result.map_err(|error| describe_failure(&error))?;
+
+    let output = fs::read(log).map_err(machine_error)?;
+    Ok(String::from_utf8_lossy(&output).into_owned())
+}
+
 /// Describes the end of a control that was built, but did not succeed.
 fn describe_failure(error: &CommandError) -> PrepareError {
     match (&error.failure, error.output.last()) {
@@ -246,6 +275,6 @@ fn describe_failure(error: &CommandError) -> PrepareError {
     }
 }
 
-fn machine_error(error: impl Display) -> PrepareError {
+pub(super) fn machine_error(error: impl Display) -> PrepareError {
     PrepareError::new(PrepareErrorKind::MachineFailed, error.to_string())
 }

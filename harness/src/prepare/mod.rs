@@ -14,6 +14,7 @@
 //! - `workspace`, `options`, `failure`: a staged copy, its builds, and why they fail.
 //! - `build`: runs build commands, and caches their results.
 //! - `control`: tries a known-good program before a submission is blamed.
+//! - `test_control`: does the same for the runner and the libraries of a course's own tests.
 //! - `race_detector`: the second build that an exploring run uses.
 //! - `links`: refuses paths that lead out of a submission.
 //! - `copy`: makes the exact copies in which the programs of a scenario work.
@@ -47,6 +48,7 @@ mod related_files;
 mod roles;
 pub mod scenario;
 mod stage;
+mod test_control;
 #[cfg(test)]
 mod tests;
 mod upload;
@@ -74,6 +76,7 @@ pub use project_file::{PROJECT_FILE, ProjectFile};
 pub(crate) use race_detector::{NoRaceDetector, with_race_detector};
 pub(crate) use recipe::OUTPUT_DIR;
 pub use recipe::Recipe;
+pub(crate) use test_control::{CourseTests, TestControl};
 pub(crate) use upload::compiled_sources;
 pub use upload::{Upload, decode_name};
 pub use workspace::Workspace;

@@ -6,8 +6,10 @@
 //! - `seeds`: exploration, and the table of tests.
 //! - `points`: a course's own tests.
 //! - `given_files`: the teacher's files in a submission.
+//! - `control`: a machine that lacks what those tests need.
 
 mod builds;
+mod control;
 mod given_files;
 mod linux;
 mod points;

@@ -26,6 +26,12 @@ impl Scenario {
         format!("[scenario]\nname = \"{COMMAND_NAME}\"\n\n[[process]]\n{process}")
     }
 
+    /// Returns the process of a scenario from [`Self::text_for_command`].
+    #[must_use]
+    pub fn given_command(&self) -> Option<&Process> {
+        self.test_command().filter(|_| self.name == COMMAND_NAME)
+    }
+
     /// Returns the only process, if it is a test of the project itself. It shares the project with
     /// no other program, so it sees that project as in the user's shell.
     #[must_use]
