@@ -4,6 +4,7 @@
 //! - `files`: the files that belong to a project.
 //! - `grant`: the paths that a program may access.
 //! - `environment`, `shims`: the variables by which programs are found.
+//! - `go_env`: the directory of the user's Go modules.
 //! - `file_head`, `executable`, `shebang`, `language`: recognize the kind of a program.
 //! - `preflight`, `start_error`: explain why a program cannot be started.
 //! - `sandbox_policy`: the files, variables and resources that a program gets.
@@ -16,6 +17,7 @@ mod executable;
 mod file_head;
 pub(crate) mod files;
 pub(crate) mod fingerprint;
+mod go_env;
 mod grant;
 mod language;
 mod preflight;
@@ -32,6 +34,7 @@ use sandbox::lookup;
 
 pub(crate) use executable::is_executable_format;
 pub(crate) use file_head::{HEAD_BYTES, read_head};
+pub(crate) use go_env::go_module_cache;
 pub use grant::{DerivedArgs, Grant};
 pub(crate) use preflight::check_tool;
 pub use settings::Settings;

@@ -24,7 +24,7 @@ use crate::prepare::custom_model;
 use crate::program::fingerprint::binary_hash;
 use crate::program::sandbox_policy::{Trust, WorkerAccess, host_user};
 use crate::program::settings::WorkerSettings;
-use crate::program::{Settings, require_utf8_dirs, sandbox_policy};
+use crate::program::{Settings, go_module_cache, require_utf8_dirs, sandbox_policy};
 use crate::run::auth_tag;
 use crate::run::environment::machine;
 use crate::supervisor::{ProcessTable, kill_descendants};
@@ -282,6 +282,7 @@ fn worker_settings(
     let worker = WorkerSettings {
         scratch_dir: scratch.root().to_owned(),
         cache_dir,
+        go_module_cache: go_module_cache(settings),
         host_user: has_own_user.then(|| host_user::FIRST_ID + scratch.slot_number()),
         binary_hash: binary_hash(settings).ok().map(Into::into),
         models: custom_model::build_approved(settings),

@@ -141,3 +141,32 @@ fn failed_download_is_the_cause_for_every_program_that_needs_it() {
         assert!(!note.contains("--build-network"), "{note}");
     }
 }
+
+#[test]
+fn modules_are_found_where_go_has_put_them() {
+    let env = require!(TestEnv::with_tools(&["go"]));
+    env.write(
+        "app/go.mod",
+        "module app\ngo 1.19\nrequire example.test/dep v1.0.0",
+    );
+    env.write(
+        "app/app_test.go",
+        "package app; import (`testing`; _ `example.test/dep`); func TestA(*testing.T) {}",
+    );
+    env.write(
+        "proxy/example.test/dep/@v/v1.0.0.mod",
+        "module example.test/dep",
+    );
+    env.write("example.test/dep@v1.0.0/dep.go", "package dep");
+    env.assert_succeeds(
+        "python3 -c 'import sys, zipfile; zipfile.ZipFile(sys.argv[1], \"w\").write(sys.argv[2])' \
+         proxy/example.test/dep/@v/v1.0.0.zip example.test/dep@v1.0.0/dep.go",
+    );
+
+    env.assert_succeeds(&format!(
+        "set -e; export GOENV=$PWD/go.env; unset GOPATH GOMODCACHE
+        go env -w GOPATH=$PWD/elsewhere; cd app
+        GOPROXY=file://$PWD/../proxy GONOSUMDB=example.test GOFLAGS=-modcacherw go mod tidy
+        {TEST} -- go test"
+    ));
+}

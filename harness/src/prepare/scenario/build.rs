@@ -217,7 +217,7 @@ fn step_program(programs: &Programs<'_>, step: &Step, root: &Path, dir: PathBuf)
     if let Some(checkout) = &programs.checkout
         && matches!(step.kind, StepKind::Tests(_))
     {
-        checkout.expose_to(&mut program);
+        checkout.expose_to(&mut program, programs.settings);
         program.env.push(top_variable(root));
     }
     program

@@ -167,7 +167,7 @@ impl Checkout {
     }
 
     /// Lets the command, or a step that builds it, read all that its copy refers to.
-    pub(super) fn expose_to(&self, program: &mut Program) {
+    pub(super) fn expose_to(&self, program: &mut Program, settings: &Settings) {
         program.is_test_command = true;
         if is_shared(&self.top) {
             program
@@ -180,7 +180,7 @@ impl Checkout {
             .grants
             .extend(self.private_paths.iter().cloned().map(Grant::Hidden));
         for manager in &self.package_managers {
-            manager.expose_downloads(program);
+            manager.expose_downloads(program, settings);
         }
     }
 }

@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::path::PathBuf;
 use std::{env, fs};
 
-use crate::program::{Grant, Program};
+use crate::program::{Grant, Program, Settings, go_module_cache};
 
 /// A tool that keeps the dependencies of a project outside of it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -26,8 +26,8 @@ impl PackageManager {
     }
 
     /// Lets `program` read the downloads, but not the credentials next to them.
-    pub(super) fn expose_downloads(self, program: &mut Program) {
-        let Some(dir) = self.directory().filter(|dir| dir.is_dir()) else {
+    pub(super) fn expose_downloads(self, program: &mut Program, settings: &Settings) {
+        let Some(dir) = self.directory(settings).filter(|dir| dir.is_dir()) else {
             return;
         };
         let path = dir.display().to_string();
@@ -55,15 +55,13 @@ impl PackageManager {
         }
     }
 
-    fn directory(self) -> Option<PathBuf> {
+    fn directory(self, settings: &Settings) -> Option<PathBuf> {
         let from_variable =
             |name| env::split_paths(&env::var_os(name)?).find(|dir| dir.is_absolute());
         let in_home = |path| Some(env::home_dir()?.join(path));
         match self {
             Self::Cargo => from_variable("CARGO_HOME").or_else(|| in_home(".cargo")),
-            Self::Go => from_variable("GOMODCACHE")
-                .or_else(|| Some(from_variable("GOPATH")?.join("pkg/mod")))
-                .or_else(|| in_home("go/pkg/mod")),
+            Self::Go => go_module_cache(settings),
             Self::Maven => in_home(".m2/repository"),
         }
     }

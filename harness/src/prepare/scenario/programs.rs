@@ -268,7 +268,7 @@ impl<'a> Programs<'a> {
         {
             let tool = TestTool::of_command(&table.command);
             program = test_build::run_program(program, tool, table.test.as_deref(), root);
-            checkout.expose_to(&mut program);
+            checkout.expose_to(&mut program, self.settings);
             for (variable, name) in COMMAND_DIRS {
                 let dir = command_dir(root, name).display().to_string();
                 program.env.insert(0, (variable.to_owned(), dir));

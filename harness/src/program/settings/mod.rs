@@ -58,6 +58,7 @@ pub(crate) struct WorkerSettings {
     pub(crate) scratch_dir: PathBuf,
     /// The private cache of built programs.
     pub(crate) cache_dir: PathBuf,
+    pub(crate) go_module_cache: Option<PathBuf>,
     /// The user ID of the programs, if it is not that of the worker.
     pub(crate) host_user: Option<u32>,
     pub(crate) binary_hash: Option<[u8; blake3::OUT_LEN]>,

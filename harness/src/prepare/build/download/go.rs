@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::{MetadataExt, symlink};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use std::{env, fs, io};
+use std::{fs, io};
 
 use sandbox::lookup;
 
@@ -16,7 +16,7 @@ use super::go_module::GoModule;
 use super::{Download, Manifests, PendingBuild};
 use crate::program::environment::env_var;
 use crate::program::sandbox_policy::{cache_dir, host_user};
-use crate::program::{Grant, Settings, find_in_path};
+use crate::program::{Grant, Settings, find_in_path, go_module_cache};
 
 const SCRIPT: &str = include_str!("scripts/go.sh");
 /// The directory in the build cache with an empty file for each import that has been provided.
@@ -41,11 +41,8 @@ impl GoCaches {
         if host_user::obeys_modes(settings) {
             return Self::create(&host_user::create_open_dir("go").ok()?, None).ok();
         }
-        let own_modules = match env::var_os("GOMODCACHE") {
-            Some(dir) => Some(PathBuf::from(dir)),
-            None => env::home_dir().map(|home| home.join("go/pkg/mod")),
-        };
-        Self::create(&cache_dir()?, own_modules.filter(|dir| lookup::exists(dir))).ok()
+        let own_modules = go_module_cache(settings).filter(|dir| lookup::exists(dir));
+        Self::create(&cache_dir()?, own_modules).ok()
     }
 
     fn create(dir: &Path, modules: Option<PathBuf>) -> io::Result<Self> {

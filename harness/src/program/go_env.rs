@@ -1,0 +1,34 @@
+//! Asks Go for its directories, which variables, `go env -w` and the installation can all move.
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::OnceLock;
+
+use super::{Settings, find_in_path};
+
+/// Returns the module cache of the user, which may not exist. Returns `None` without a working Go.
+pub(crate) fn go_module_cache(settings: &Settings) -> Option<PathBuf> {
+    static DIR: OnceLock<Option<PathBuf>> = OnceLock::new();
+    match &settings.worker {
+        // A worker cannot read the user's configuration.
+        Some(worker) => worker.go_module_cache.clone(),
+        None => DIR.get_or_init(|| ask_go(settings)).clone(),
+    }
+}
+
+fn ask_go(settings: &Settings) -> Option<PathBuf> {
+    // The current directory may be a submission, whose `go.mod` could select another toolchain.
+    let root = Path::new("/");
+    let output = Command::new(find_in_path("go".as_ref(), root, settings)?)
+        .args(["env", "GOMODCACHE"])
+        .current_dir(root)
+        .env("GOTOOLCHAIN", "local")
+        .stdin(Stdio::null())
+        .output()
+        .inspect_err(|error| tracing::debug!(%error, "cannot start `go env`"))
+        .ok()?;
+
+    let text = String::from_utf8(output.stdout).ok()?;
+    let dir = PathBuf::from(text.trim_end_matches('\n'));
+    (output.status.success() && dir.is_absolute()).then_some(dir)
+}
