@@ -68,7 +68,7 @@ pub(crate) enum Command {
     Report(report::ReportArgs),
     /// Start a local web server for browsing saved results.
     Serve(serve::ServeArgs),
-    /// Delete old results by age, count or total size.
+    /// Delete old results and cached builds by age, count or total size.
     Prune(store::PruneArgs),
     /// Execute one task of a batch, such as a run of a campaign.
     #[command(hide = true)]

@@ -145,11 +145,24 @@ fn record_outputs(command: &Command) {
     }
 }
 
+/// Returns whether a command of the user usually adds to the caches.
+fn fills_caches(command: &Command) -> bool {
+    matches!(
+        command,
+        Command::Test(_)
+            | Command::Grade(_)
+            | Command::CheckSuite(_)
+            | Command::Campaign(_)
+            | Command::Replay(_)
+            | Command::Shrink(_)
+    )
+}
+
 fn run(cli: &Cli) -> Result<Exit, FatalError> {
     let output = output::Output::new(cli.quiet, cli.verbose);
     record_outputs(&cli.command);
     let settings = &init_sandbox(&cli.command, &output)?;
-    match &cli.command {
+    let result = match &cli.command {
         Command::Test(args) => commands::test::run(args, &output, settings),
         Command::Grade(args) => commands::grade::run(args, &output, settings),
         Command::CheckSuite(args) => commands::check_suite::run(args, &output, settings),
@@ -175,5 +188,11 @@ fn run(cli: &Cli) -> Result<Exit, FatalError> {
         } => commands::new::run(language, workload, dir.as_deref(), &output, settings),
         Command::Doctor => commands::doctor::run(&output),
         Command::Generate(kind) => commands::generate::run(*kind, Cli::command()),
+    };
+
+    // This comes last, so that the entries which the command has used are guarded.
+    if fills_caches(&cli.command) {
+        crate::program::cache::trim();
     }
+    result
 }

@@ -16,7 +16,7 @@ use workloads::random::Seed;
 use super::FatalError;
 use super::flags::format::Format;
 use super::output::{DETAIL_INDENT, Output};
-use crate::program::sandbox_policy::cache_dir;
+use crate::program::cache;
 use crate::run::store::{DEFAULT_STORE_DIR, now, result_dir};
 
 /// The default of `list runs --limit`.
@@ -173,7 +173,8 @@ pub(crate) fn list(args: &RunFilters, output: &Output) -> Result<Exit, FatalErro
         ..RunFilter::default()
     };
 
-    let (mut runs, count) = store::list_runs(&args.store, cache_dir().as_deref(), &filter)
+    let cache_dir = cache::guarded_cache_dir(&[store::INDEX_CACHE]);
+    let (mut runs, count) = store::list_runs(&args.store, cache_dir.as_deref(), &filter)
         .map_err(|error| FatalError::new(Exit::Io, error.to_string()))?;
     for run in &mut runs {
         run.path = args.store.join(&run.path).display().to_string();
@@ -228,16 +229,21 @@ pub(crate) struct PruneArgs {
     store: PathBuf,
 
     /// Delete results older than this, such as 12h or 30d.
+    ///
+    /// Also deletes whatever has been unused in the caches for that long.
     #[arg(long, value_name = "DURATION", value_parser = parse_age, group = "retention")]
     older_than: Option<i64>,
 
     /// Keep the N newest results.
     ///
     /// A `grade` or `campaign` result counts as a single result, however many runs it contains.
+    /// The caches keep the N builds that were used last.
     #[arg(long, value_name = "N", group = "retention")]
     keep: Option<usize>,
 
     /// Keep the newest results that fit in MB megabytes.
+    ///
+    /// The caches may take the same amount again.
     #[arg(long, value_name = "MB", group = "retention")]
     max_size: Option<u32>,
 
@@ -246,7 +252,7 @@ pub(crate) struct PruneArgs {
     dry_run: bool,
 }
 
-/// Runs `splitbrain prune`, which deletes the results that the retention flags do not keep.
+/// Runs `splitbrain prune`, which deletes the results and cache entries that its flags do not keep.
 pub(crate) fn prune(args: &PruneArgs, output: &Output) -> Result<Exit, FatalError> {
     let retention = RetentionPolicy {
         since_s: args.older_than,
@@ -275,6 +281,9 @@ pub(crate) fn prune(args: &PruneArgs, output: &Output) -> Result<Exit, FatalErro
         "Deleted"
     };
     let total = pluralize(entries.len(), "result");
-    output.info(&format!("{action} {removed_count} of {total}."));
+    let cache_mb = cache::prune(retention, args.dry_run).div_ceil(1 << 20);
+    output.info(&format!(
+        "{action} {removed_count} of {total}, and {cache_mb} MB of caches."
+    ));
     Ok(Exit::Valid)
 }

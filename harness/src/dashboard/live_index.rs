@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use results::store::{Index, IndexError};
 
-use crate::program::sandbox_policy::cache_dir;
+use crate::program::cache::guarded_cache_dir;
 
 /// The time for which a request waits for a refresh. A small store is refreshed well within it.
 const MAX_WAIT: Duration = Duration::from_millis(300);
@@ -37,7 +37,10 @@ impl LiveIndex {
     /// Opens the index and starts its first refresh.
     pub(super) fn start(root: PathBuf) -> Result<Arc<Self>, IndexError> {
         let live = Arc::new(Self {
-            index: Index::open(&root, cache_dir().as_deref())?,
+            index: Index::open(
+                &root,
+                guarded_cache_dir(&[results::store::INDEX_CACHE]).as_deref(),
+            )?,
             root,
             state: Mutex::default(),
             finished: Condvar::new(),

@@ -9,8 +9,10 @@
 //! - `preflight`, `start_error`: explain why a program cannot be started.
 //! - `sandbox_policy`: the files, variables and resources that a program gets.
 //! - `fingerprint`: hashes the inputs of a result, to decide whether it can be reused.
+//! - `cache`: limits the size of the user's caches.
 //! - [`diagnose`]: reads stack traces, assertions and the output of tests.
 
+pub(crate) mod cache;
 pub mod diagnose;
 pub(crate) mod environment;
 mod executable;

@@ -21,6 +21,7 @@ use crate::os;
 use crate::os::configure_pre_exec;
 use crate::prepare::build::{GoCaches, private_cache};
 use crate::prepare::custom_model;
+use crate::program::cache::CacheGuard;
 use crate::program::fingerprint::binary_hash;
 use crate::program::sandbox_policy::{Trust, WorkerAccess, host_user};
 use crate::program::settings::WorkerSettings;
@@ -78,6 +79,7 @@ pub(super) struct Confinement {
     temporary_cache: Option<PathBuf>,
     host_user: Option<u32>,
     _scratch: WorkDirs,
+    _cache_guard: Option<CacheGuard>,
 }
 
 impl Drop for Confinement {
@@ -104,7 +106,7 @@ impl Confinement {
         settings: &mut Settings,
     ) -> io::Result<Self> {
         require_utf8_dirs(&access.writable)?;
-        let (worker, scratch) = worker_settings(access, settings)?;
+        let (worker, scratch, cache_guard) = worker_settings(access, settings)?;
         let parent_settings = settings.clone();
         settings.set_variables(sandbox_policy::current_environment(settings));
         settings.trust = Trust::Graded;
@@ -122,7 +124,7 @@ impl Confinement {
         if let Ok(dir) = port_lock_dir() {
             access.writable.push(dir);
         }
-        if let Some(caches) = GoCaches::shared(settings) {
+        if let Some(caches) = GoCaches::for_worker(settings) {
             access.writable.extend([caches.build, caches.modules]);
         }
 
@@ -149,6 +151,7 @@ impl Confinement {
             temporary_cache: (!access.uploads.is_empty()).then(|| worker.cache_dir.clone()),
             host_user: worker.host_user,
             _scratch: scratch,
+            _cache_guard: cache_guard,
         })
     }
 
@@ -260,7 +263,7 @@ impl Confinement {
 fn worker_settings(
     access: &WorkerAccess,
     settings: &Settings,
-) -> io::Result<(WorkerSettings, WorkDirs)> {
+) -> io::Result<(WorkerSettings, WorkDirs, Option<CacheGuard>)> {
     let layers = settings.layers.unwrap_or_default();
     let has_own_user = access.needs_own_user && layers.can_change_user;
     let obeys_modes = has_own_user && !layers.isolates_files();
@@ -268,15 +271,16 @@ fn worker_settings(
         .then(|| host_user::create_open_dir("work"))
         .transpose()?;
     let scratch = WorkDirs::acquire_empty(open_root.as_deref(), settings)?;
-    let cache_dir = if obeys_modes {
+    let (cache_dir, cache_guard) = if obeys_modes {
         let dir = scratch.root().join("cache");
         fs::create_dir(&dir)?;
         for dir in [scratch.root(), &dir] {
             fs::set_permissions(dir, Permissions::from_mode(0o755))?;
         }
-        dir
+        (dir, None)
     } else {
-        private_cache(&(&access.readable, &access.uploads))?
+        let (dir, guard) = private_cache(&(&access.readable, &access.uploads))?;
+        (dir, Some(guard))
     };
 
     let worker = WorkerSettings {
@@ -289,7 +293,7 @@ fn worker_settings(
         key: auth_tag::secret_key(settings),
         privileges: machine::privileges(settings),
     };
-    Ok((worker, scratch))
+    Ok((worker, scratch, cache_guard))
 }
 
 /// Returns the resident memory of a worker and all of its descendants.

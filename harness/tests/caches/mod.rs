@@ -1,5 +1,7 @@
 //! Tests that editing any input defeats every cache, and that nothing else does.
 
+mod eviction;
+
 use support::test_env::TestEnv;
 use support::{require, sample};
 

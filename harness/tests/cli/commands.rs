@@ -39,7 +39,7 @@ print(server.getresponse().read())' "$(cut -d / -f 3 url)" "$(cut -d / -f 4 url)
 /// Runs the shell command `setup`, and then `splitbrain` with `args`. Asserts the exit code, and
 /// that the output matches `expected`, in which `...` matches any text.
 fn assert_case(setup: &str, args: &str, exit_code: i32, expected: &str) {
-    let env = require!(TestEnv::new());
+    let env = require!(TestEnv::new()).with_own_cache();
     if !setup.is_empty() {
         env.assert_succeeds(setup);
     }

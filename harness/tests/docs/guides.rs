@@ -95,7 +95,7 @@ fn teacher_docs_hold_true() {
 #[test]
 fn campaign_and_results_docs_hold_true() {
     for page in ["how-to/run-campaigns.md", "how-to/browse-results.md"] {
-        let env = require!(TestEnv::new());
+        let env = require!(TestEnv::new()).with_own_cache();
         env.check_doc_page(page);
     }
 }

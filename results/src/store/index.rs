@@ -142,12 +142,15 @@ pub struct Index {
     db: Mutex<Connection>,
 }
 
+/// The directory of the indexes among the user's caches.
+pub const INDEX_CACHE: &str = "index";
+
 /// Returns the path of the index of the store at `root`, and creates its private directory.
 fn prepare_file(root: &Path, cache_dir: &Path) -> Option<PathBuf> {
     let root = root.canonicalize().ok()?;
     let name = blake3::hash(root.as_os_str().as_encoded_bytes());
 
-    let dir = cache_dir.join("index");
+    let dir = cache_dir.join(INDEX_CACHE);
     DirBuilder::new()
         .recursive(true)
         .mode(0o700)

@@ -11,7 +11,7 @@ mod scan;
 mod tests;
 
 pub use bundle::{is_bundle, pack, unpack};
-pub use index::{Index, IndexedNames, RunFilter, RunPage, SortKey, list_runs};
+pub use index::{INDEX_CACHE, Index, IndexedNames, RunFilter, RunPage, SortKey, list_runs};
 pub use retention::{RetentionPolicy, StoreEntry, list_entries};
 pub use rusqlite::Error as IndexError;
 pub use scan::{BatchKind, IndexedBatch, IndexedRun};

@@ -7,8 +7,8 @@
 use std::fmt::Debug;
 use std::fs::{self, File};
 use std::io;
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
-use std::sync::Once;
 
 use results::run_dir::{RunDirError, read_json, remove_tree, write_json};
 use sandbox::lookup;
@@ -17,18 +17,18 @@ use serde::de::DeserializeOwned;
 
 use crate::os::dir_entries;
 use crate::program::Settings;
-use crate::program::sandbox_policy::{evict_unused, user_cache};
-
-/// The name of the cache among those of the user.
-const CACHE_NAME: &str = "programs";
+use crate::program::cache::{
+    BUILD_LOCK_EXTENSION, CacheGuard, PRIVATE_PREFIX, PROGRAMS_CACHE, evict, keep_until_exit,
+};
+use crate::program::sandbox_policy::user_cache;
 
 /// The file that marks an entry as complete. It holds the summary of its build.
 const SUMMARY_FILE: &str = "summary.json";
 
-/// The start of the name of a cache that belongs to one submission.
-const PRIVATE_PREFIX: &str = "graded-";
-
 /// An entry of the cache, which other processes cannot use until this value is dropped.
+///
+/// Nobody deletes the entry until this process exits. A complete one can therefore be read after
+/// the drop, by any number of runs. The next process to lock an incomplete one clears it.
 #[derive(Debug)]
 pub(crate) struct CacheEntry {
     /// The directory of the entry, which may not exist yet.
@@ -42,29 +42,43 @@ impl CacheEntry {
         let name = entry_name(&fingerprint);
         let dir = match &settings.worker {
             Some(worker) => worker.cache_dir.join(name),
-            None => find_entry(&user_cache(CACHE_NAME)?, &name),
+            None => find_entry(&user_cache(PROGRAMS_CACHE)?, &name),
         };
-        let lock = File::create(dir.with_extension("lock"))?;
+        keep_until_exit(&dir)?;
+        let lock = File::create(dir.with_added_extension(BUILD_LOCK_EXTENSION))?;
         // Some file systems do not support locks.
         let _ = lock.lock();
         Ok(Self { dir, _lock: lock })
     }
 
     /// Returns the summary of the entry if it is complete. Otherwise the caller must build it, so
-    /// this deletes the remains of an earlier attempt, and the entries that are no longer used.
+    /// this deletes the remains of an earlier attempt.
     pub(crate) fn load_or_clear<T: DeserializeOwned>(&self) -> io::Result<Option<T>> {
         if let Ok(summary) = read_json(&self.dir.join(SUMMARY_FILE)) {
             return Ok(Some(summary));
         }
 
-        if let Some(cache) = self.dir.parent() {
-            evict_unused(cache);
-        }
         remove_tree(&self.dir)?;
         Ok(None)
     }
 
-    /// Marks the entry as complete. Call this on each use, because it also postpones the eviction.
+    /// Deletes the entry that has served the same `purpose` so far, unless a command is using it.
+    pub(crate) fn replace_predecessor(&self, purpose: &impl Debug) {
+        let link = self.dir.with_file_name(entry_name(purpose) + ".latest");
+        let name = self.dir.file_name().expect("an entry has a name");
+        if let Ok(predecessor) = link.read_link()
+            && let Some(predecessor) = predecessor.file_name()
+            && predecessor != name
+        {
+            evict(&self.dir.with_file_name(predecessor));
+        }
+
+        // Without the link, the entry stays until the cache is full.
+        let _ = fs::remove_file(&link);
+        let _ = symlink(name, &link);
+    }
+
+    /// Marks the entry as complete.
     pub(crate) fn save(&self, summary: &impl Serialize) -> io::Result<()> {
         write_json(&self.dir.join(SUMMARY_FILE), summary).map_err(|error| {
             // Grading recognizes a full disk by the kind.
@@ -78,16 +92,11 @@ impl CacheEntry {
 }
 
 /// Returns a cache for the workers that grade one submission, which `owner` identifies.
-pub(crate) fn private_cache(owner: &impl Debug) -> io::Result<PathBuf> {
-    static EVICTION: Once = Once::new();
-    let shared = user_cache(CACHE_NAME)?;
-    EVICTION.call_once(|| evict_unused(&shared));
-
-    let dir = shared.join(format!("{PRIVATE_PREFIX}{}", entry_name(owner)));
+pub(crate) fn private_cache(owner: &impl Debug) -> io::Result<(PathBuf, CacheGuard)> {
+    let dir = user_cache(PROGRAMS_CACHE)?.join(format!("{PRIVATE_PREFIX}{}", entry_name(owner)));
+    let guard = CacheGuard::acquire(&dir)?;
     fs::create_dir_all(&dir)?;
-    // Creating a file marks the directory as used.
-    tempfile::NamedTempFile::new_in(&dir)?;
-    Ok(dir)
+    Ok((dir, guard))
 }
 
 fn entry_name(key: &impl Debug) -> String {

@@ -50,14 +50,14 @@ pub(super) enum BuildError {
     Stopped(StopReason),
 }
 
-/// The cache entry of a root directory.
+/// The cache entry of a root directory. That of a project can be read while this value exists.
 pub(super) struct BuiltTree {
     pub(super) output: staging::BuildOutput,
     pub(super) logs_dir: PathBuf,
     /// A line for each source of nondeterminism in a `[[prepare]]` command.
     pub(super) determinism_reasons: String,
-    /// The lock of a project's entry. The directories of several nodes may share an entry, so
-    /// theirs are released at once.
+    /// The lock of a project's entry that is incomplete, and that the next build would clear. The
+    /// directories of several nodes may share an entry, so theirs are released at once.
     _lock: Option<CacheEntry>,
     pub(super) failed_step: Option<FailedStep>,
 }
@@ -88,10 +88,15 @@ pub(super) async fn build(
     let logs_dir = entry.dir.join(LOGS_DIR);
     let mut determinism_reasons = String::new();
     let mut failed_step = None;
+    let mut is_complete = true;
     if let Some(cached_reasons) = entry.load_or_clear()? {
         determinism_reasons = cached_reasons;
-        entry.save(&determinism_reasons)?;
     } else {
+        // Each edit would otherwise leave another copy of the project.
+        if programs.checkout.is_some() {
+            let commands = Vec::from_iter(steps.iter().map(|step| &step.program));
+            entry.replace_predecessor(&(source, commands, &files));
+        }
         fs::create_dir_all(&logs_dir)?;
         fs::create_dir_all(&dir)?;
         let copy_result = match (&programs.checkout, source) {
@@ -110,9 +115,9 @@ pub(super) async fn build(
         failed_step = result.err();
 
         // After an edit in the meantime, the entry may not have the files that its key stands for.
-        if failed_step.is_none()
-            && cache_key(programs, root, &steps, &files, &OnceCell::new()) == key
-        {
+        is_complete = failed_step.is_none()
+            && cache_key(programs, root, &steps, &files, &OnceCell::new()) == key;
+        if is_complete {
             entry.save(&determinism_reasons)?;
         }
     }
@@ -124,7 +129,7 @@ pub(super) async fn build(
         },
         logs_dir,
         determinism_reasons,
-        _lock: source.is_some().then_some(entry),
+        _lock: (source.is_some() && !is_complete).then_some(entry),
         failed_step,
     }))
 }

@@ -133,8 +133,8 @@ async fn compile(
                 _ => Ok(None),
             };
         }
+        entry.save(&true)?;
     }
-    entry.save(&true)?;
 
     // The interpreter belongs to the project, so a link must not grant access to its target.
     let output = dir.join(OUTPUT_DIR);

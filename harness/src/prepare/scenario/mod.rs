@@ -61,7 +61,7 @@ pub(crate) const NOMINAL_DURATION_S: f64 = 600.0;
 /// The directory for the files that a scenario ships, next to the directories of the nodes.
 const SHIPPED_DIR: &str = ".files";
 
-/// A directory in which hosts work. The project comes last, because its cache entry stays locked.
+/// A directory in which hosts work. The project comes last, because its entry may stay locked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Root {
     /// The directory of this host.

@@ -6,7 +6,7 @@ use std::fs::{self, Metadata};
 use std::io::{self, Read};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Once, OnceLock};
+use std::sync::OnceLock;
 use std::time::{Duration, UNIX_EPOCH};
 
 use blake3::Hash;
@@ -14,7 +14,8 @@ use results::run_dir::{open_regular_file, write_atomically};
 use sandbox::lookup;
 
 use crate::program::Settings;
-use crate::program::sandbox_policy::{evict_unused, user_cache};
+use crate::program::cache::HASHES_CACHE;
+use crate::program::sandbox_policy::user_cache;
 
 /// The amount below which reading the files is as fast as looking up their hashes.
 const MIN_INDEXED_BYTES: u64 = 64 << 10;
@@ -96,7 +97,7 @@ pub(crate) fn hash_file(
 
     let mut index = HashIndex::load(path, settings);
     let hash = index.hash(path, &metadata)?;
-    index.save(settings);
+    index.save();
     Ok(hash)
 }
 
@@ -178,14 +179,10 @@ impl HashIndex {
     }
 
     /// Writes the index, if that saves time later.
-    pub(super) fn save(self, settings: &Settings) {
-        static EVICTION: Once = Once::new();
+    pub(super) fn save(self) {
         if let Some(file) = self.file
             && self.unsaved_bytes >= MIN_INDEXED_BYTES
         {
-            if settings.worker.is_none() {
-                EVICTION.call_once(|| evict_unused(&file.with_file_name("")));
-            }
             let _ = write_atomically(&file, &self.records);
         }
     }
@@ -196,7 +193,7 @@ fn index_dir(settings: &Settings) -> Option<&PathBuf> {
     match &settings.worker {
         Some(worker) => Some(&worker.cache_dir),
         None => SHARED_DIR
-            .get_or_init(|| user_cache("hashes").ok())
+            .get_or_init(|| user_cache(HASHES_CACHE).ok())
             .as_ref(),
     }
 }

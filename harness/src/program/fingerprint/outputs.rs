@@ -12,10 +12,8 @@ use sandbox::lookup;
 
 use crate::os::dir_entries;
 use crate::program::Settings;
-use crate::program::sandbox_policy::{evict_unused, user_cache};
-
-/// The cache with an empty file for each output, named after its [`FileId`].
-const OUTPUTS_CACHE: &str = "outputs";
+use crate::program::cache::OUTPUTS_CACHE;
+use crate::program::sandbox_policy::user_cache;
 
 /// The outputs of this process.
 static OWN_OUTPUTS: Mutex<BTreeSet<FileId>> = Mutex::new(BTreeSet::new());
@@ -66,10 +64,6 @@ pub(crate) fn record_output(path: &Path) {
     {
         // Without the marker, later commands only reuse less.
         let _ = fs::write(dir.join(format!("{}-{created_at_ns}", id.inode)), "");
-        // Scanning the cache takes too long to do it for every file.
-        if created_at_ns.is_multiple_of(101) {
-            evict_unused(&dir);
-        }
     }
 }
 

@@ -93,7 +93,7 @@ impl TreeWalk<'_> {
                 self.fingerprint.add_unreadable(&dir, error);
             }
         }
-        self.index.save(&self.fingerprint.settings);
+        self.index.save();
 
         // The links of a submission grant no access.
         if matches!(self.selection, Selection::Readable)

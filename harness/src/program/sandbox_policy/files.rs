@@ -3,11 +3,9 @@
 
 use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 use std::{env, fs, io};
 
 use nix::unistd::{AccessFlags, access};
-use results::run_dir::remove_tree;
 use results::untrusted::UntrustedDir;
 use sandbox::{Access, TMP_DIRS, View, lookup};
 
@@ -30,8 +28,6 @@ const RUNTIMES: [&str; 7] = [
 ];
 /// Directories next to `bin` or `shims` that identify a runtime installation.
 const INSTALLATION_MARKERS: [&str; 4] = ["installs", "lib", "libexec", "versions"];
-/// The entries of a cache that have not been used for this long are deleted.
-const MAX_CACHE_AGE: Duration = Duration::from_secs(14 * 24 * 3600);
 
 /// Returns the paths that every program can read.
 pub(super) fn base_view(settings: &Settings) -> &View {
@@ -332,18 +328,6 @@ pub(crate) fn user_cache(name: &str) -> io::Result<PathBuf> {
 
     // The home directory may be read-only, as in some containers.
     create_private_dir(shared_work_root().with_extension(name))
-}
-
-/// Deletes the entries of a cache that have not been modified for `MAX_CACHE_AGE`.
-pub(crate) fn evict_unused(cache: &Path) {
-    for entry in dir_entries(cache) {
-        if let Ok(modified_at) = entry.metadata().and_then(|metadata| metadata.modified())
-            && modified_at.elapsed().is_ok_and(|age| age > MAX_CACHE_AGE)
-        {
-            // An entry that cannot be deleted only wastes space.
-            let _ = remove_tree(&entry.path());
-        }
-    }
 }
 
 /// Returns the `splitbrain` subdirectory of the XDG base directory in `variable`. The base defaults

@@ -34,8 +34,8 @@ pub(crate) use env_vars::{
 };
 pub(crate) use factory::SandboxFactory;
 pub(crate) use files::{
-    SUBMISSION_MARKER_EXTENSION, cache_dir, create_private_dir, evict_unused, is_in_search_path,
-    is_shared, is_within, state_dir, submission_root, user_cache, work_root,
+    SUBMISSION_MARKER_EXTENSION, cache_dir, create_private_dir, is_in_search_path, is_shared,
+    is_within, state_dir, submission_root, user_cache, work_root,
 };
 pub(crate) use grading::{Trust, is_started_by_grader};
 pub(crate) use shadow_memory::{has_dynamic_symbol, has_shadow_memory};

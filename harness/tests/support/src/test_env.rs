@@ -21,6 +21,8 @@ pub struct TestEnv {
     /// The value of `PATH`. Starts with the directories of `splitbrain` and of the real Python
     /// interpreter, which bypasses slow wrapper scripts.
     path: String,
+    /// The value of `XDG_CACHE_HOME`, unless the test shares the user's caches.
+    cache: Option<tempfile::TempDir>,
 }
 
 impl TestEnv {
@@ -48,6 +50,7 @@ impl TestEnv {
         Ok(Self {
             dir: tempfile::tempdir().expect("failed to create a temporary directory"),
             path: format!("{bin_dir}:{python_dir}:{inherited_path}"),
+            cache: None,
         })
     }
 
@@ -62,6 +65,12 @@ impl TestEnv {
     /// Puts the subdirectory `name` at the start of `PATH`.
     pub fn with_path_dir(mut self, name: &str) -> Self {
         self.path = format!("{}:{}", self.file_path(name).display(), self.path);
+        self
+    }
+
+    /// Gives the commands empty caches. A test that runs `prune` would slow down all others.
+    pub fn with_own_cache(mut self) -> Self {
+        self.cache = Some(tempfile::tempdir().expect("failed to create a temporary directory"));
         self
     }
 
@@ -124,6 +133,9 @@ impl TestEnv {
             // Rust's panics mention this variable, so a report has a note if it is set.
             .env_remove("RUST_BACKTRACE")
             .env("COLUMNS", "80");
+        if let Some(cache) = &self.cache {
+            command.env("XDG_CACHE_HOME", cache.path());
+        }
         command
     }
 

@@ -14,11 +14,15 @@ use sandbox::lookup;
 
 use super::go_module::GoModule;
 use super::{Download, Manifests, PendingBuild};
+use crate::program::cache::guarded_cache_dir;
 use crate::program::environment::env_var;
 use crate::program::sandbox_policy::{cache_dir, host_user};
 use crate::program::{Grant, Settings, find_in_path, go_module_cache};
 
 const SCRIPT: &str = include_str!("scripts/go.sh");
+const BUILD_CACHE: &str = "go-packages";
+/// The module cache for a user who has none.
+const MODULE_CACHE: &str = "go-mod";
 /// The directory in the build cache with an empty file for each import that has been provided.
 const MARKERS_DIR: &str = "provided";
 /// The time after which an import is provided again. Go deletes what looks unused for five days,
@@ -37,7 +41,23 @@ pub(crate) struct GoCaches {
 
 impl GoCaches {
     /// Returns the caches of this user, or `None` if they cannot be created.
-    pub(crate) fn shared(settings: &Settings) -> Option<Self> {
+    pub(super) fn shared(settings: &Settings) -> Option<Self> {
+        // A worker cannot write next to the caches, so its parent guards them.
+        if settings.worker.is_none() {
+            guarded_cache_dir(&[BUILD_CACHE, MODULE_CACHE])?;
+        }
+        Self::open(settings)
+    }
+
+    /// Like [`Self::shared`], in the parent of the worker that has these `settings`.
+    pub(crate) fn for_worker(settings: &Settings) -> Option<Self> {
+        if !host_user::obeys_modes(settings) {
+            guarded_cache_dir(&[BUILD_CACHE, MODULE_CACHE])?;
+        }
+        Self::open(settings)
+    }
+
+    fn open(settings: &Settings) -> Option<Self> {
         if host_user::obeys_modes(settings) {
             return Self::create(&host_user::create_open_dir("go").ok()?, None).ok();
         }
@@ -47,8 +67,8 @@ impl GoCaches {
 
     fn create(dir: &Path, modules: Option<PathBuf>) -> io::Result<Self> {
         let caches = Self {
-            build: dir.join("go-packages"),
-            modules: modules.unwrap_or_else(|| dir.join("go-mod")),
+            build: dir.join(BUILD_CACHE),
+            modules: modules.unwrap_or_else(|| dir.join(MODULE_CACHE)),
         };
         fs::create_dir_all(caches.build.join(MARKERS_DIR))?;
         fs::create_dir_all(&caches.modules)?;
