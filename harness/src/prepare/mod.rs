@@ -73,7 +73,7 @@ pub use options::BuildOptions;
 pub(crate) use pattern::PathPattern;
 use project::Project;
 pub use project_file::{PROJECT_FILE, ProjectFile};
-pub(crate) use race_detector::{NoRaceDetector, with_race_detector};
+pub(crate) use race_detector::{NoRaceDetector, check_go_detector, with_race_detector};
 pub(crate) use recipe::OUTPUT_DIR;
 pub use recipe::Recipe;
 pub(crate) use test_control::{CourseTests, TestControl};

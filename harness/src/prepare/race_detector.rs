@@ -2,7 +2,10 @@
 
 use std::path::Path;
 
+use tokio::sync::OnceCell;
+
 use super::build::shell_program;
+use super::control::run_in_empty_dir;
 use super::language::Language;
 use super::project::Project;
 use super::{BuildOptions, PrepareError, ProjectFile, Runtime, Upload, build};
@@ -11,7 +14,11 @@ use crate::program::{Program, RaceBuild, Settings};
 use crate::supervisor::ClockMode;
 
 const TOOLS_SCRIPT: &str = include_str!("recipe/scripts/race_tools.sh");
+const GO_CHECK_SCRIPT: &str = include_str!("recipe/scripts/race_go_check.sh");
 pub(super) const EXEMPTIONS_SCRIPT: &str = include_str!("recipe/scripts/race_exemptions.sh");
+
+/// The languages whose toolchains have a detector.
+const LANGUAGES: [Language; 3] = [Language::Go, Language::C, Language::Cpp];
 
 /// ThreadSanitizer's other findings, such as a leaked thread, also occur in correct programs.
 const TSAN_OPTIONS: &str = "detect_deadlocks=0 report_thread_leaks=0 report_signal_unsafe=0 \
@@ -23,6 +30,9 @@ const UNSUPPORTED_THREADS: [(&str, &str); 2] = [("thrd_create", "threads.h"), ("
 /// The reason why a program runs without the race detector.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum NoRaceDetector {
+    /// The toolchain lacks a part. No program has been tried.
+    #[error("{0}")]
+    Unavailable(PrepareError),
     #[error("with it, {0}")]
     Build(#[from] PrepareError),
     #[error("the project's build does not use the compiler in PATH")]
@@ -40,20 +50,49 @@ impl NoRaceDetector {
     pub(crate) async fn is_due_to(&self, program: &Program, settings: &Settings) -> bool {
         let language = match (self, &program.race_build) {
             (Self::ScenarioBuild, _) => Some(Language::Go),
-            (Self::RandomAddresses, _) | (_, None) => None,
+            (Self::Unavailable(_) | Self::RandomAddresses, _) | (_, None) => None,
             (_, Some(origin)) => detected_language(&origin.copy, &origin.entry),
         };
-        let Some(runtime) = language.and_then(Runtime::from_language) else {
-            return false;
-        };
+        match language {
+            Some(language) => passes_control(language, settings).await,
+            None => false,
+        }
+    }
+}
+
+/// Returns whether a known-good program works with the detector. A process finds that out once.
+async fn passes_control(language: Language, settings: &Settings) -> bool {
+    static RESULTS: [OnceCell<bool>; LANGUAGES.len()] = [const { OnceCell::const_new() }; _];
+
+    let index = LANGUAGES.iter().position(|known| *known == language);
+    let run_control = async || {
+        let runtime = Runtime::from_language(language).expect("the language has a control");
         let options = BuildOptions {
             detects_races: true,
             ..BuildOptions::default()
         };
-        Box::pin(runtime.run_control(&options, ClockMode::Virtual, settings))
-            .await
-            .is_ok()
+        let control = Box::pin(runtime.run_control(&options, ClockMode::Virtual, settings));
+        control.await.is_ok()
+    };
+    let result = &RESULTS[index.expect("the language has a detector")];
+    *result.get_or_init(run_control).await
+}
+
+/// Checks that Go has what its detector needs. That takes milliseconds, once in each process.
+pub(crate) async fn check_go_detector(settings: &Settings) -> Result<(), NoRaceDetector> {
+    static RESULT: OnceCell<Result<String, PrepareError>> = OnceCell::const_new();
+
+    let script = shell_program(GO_CHECK_SCRIPT, Vec::new());
+    let run_script = || Box::pin(run_in_empty_dir(&script, settings));
+    match RESULT.get_or_init(run_script).await {
+        Ok(_) => Ok(()),
+        Err(error) => Err(NoRaceDetector::Unavailable(error.clone())),
     }
+}
+
+/// Returns the variable that enables cgo, which Go's detector needs.
+pub(super) fn cgo_variable() -> (String, String) {
+    ("CGO_ENABLED".to_owned(), "1".to_owned())
 }
 
 /// Returns the way to build the program `entry` of the copy at `root` again, if it has a detector.
@@ -82,7 +121,7 @@ fn detected_language(root: &Path, entry: &Path) -> Option<Language> {
             .find(|file| file.language.is_compiled() && file.has_main())?
             .language;
     }
-    matches!(language, Language::Go | Language::C | Language::Cpp).then_some(language)
+    LANGUAGES.contains(&language).then_some(language)
 }
 
 /// Returns the program that runs a build script so that its output detects races.
@@ -93,8 +132,9 @@ pub(super) fn build_shell(script: &str, args: Vec<String>, settings: &Settings) 
         ""
     };
     let mut shell = shell_program(&[exemptions, TOOLS_SCRIPT, script].concat(), args);
-    // This also applies to the download, which compiles the standard library.
+    // These also apply to the download, which compiles the standard library.
     shell.env.push(("GOFLAGS".to_owned(), "-race".to_owned()));
+    shell.env.push(cgo_variable());
     shell
 }
 
@@ -109,6 +149,10 @@ pub(crate) async fn with_race_detector(
     };
     if !vtime::probe().is_ok_and(|machine| machine.can_disable_aslr) {
         return Err(NoRaceDetector::RandomAddresses);
+    }
+
+    if detected_language(&origin.copy, &origin.entry) == Some(Language::Go) {
+        check_go_detector(settings).await?;
     }
 
     for (symbol, feature) in UNSUPPORTED_THREADS {

@@ -8,8 +8,8 @@ use results::document::StopReason;
 use workloads::Scenario;
 
 use super::{RunError, nominal_duration_s};
-use crate::prepare::scenario::{NOMINAL_DURATION_S, Preparation};
-use crate::prepare::{NoRaceDetector, with_race_detector};
+use crate::prepare::scenario::{NOMINAL_DURATION_S, Preparation, has_go_build};
+use crate::prepare::{NoRaceDetector, check_go_detector, with_race_detector};
 use crate::program::{Program, Settings};
 use crate::supervisor::ClockMode;
 use crate::supervisor::cancellation::Cancellation;
@@ -53,7 +53,7 @@ impl<'a> Builds<'a> {
             check: None,
             stop_reason: None,
         };
-        let detects_races = plan.options.explore.is_some() && clock.is_virtual();
+        let mut detects_races = plan.options.explore.is_some() && clock.is_virtual();
         if detects_races {
             // A short run has no time for compiling the standard library of Go.
             stop.start_run(NOMINAL_DURATION_S);
@@ -61,6 +61,12 @@ impl<'a> Builds<'a> {
                 match with_race_detector(program, settings).await {
                     Ok(instrumented) => builds.program = instrumented,
                     Err(reason) => builds.on_no_detector(reason, plan, settings).await,
+                }
+                if has_go_build(scenario, program.has_bin())
+                    && let Err(reason) = check_go_detector(settings).await
+                {
+                    detects_races = false;
+                    builds.on_no_detector(reason, plan, settings).await;
                 }
             };
             tokio::select! {
@@ -115,7 +121,7 @@ impl<'a> Builds<'a> {
                 "Not tested for data races, because {message}. It works for other programs here."
             );
             self.check = Some(CheckResult::unknown(DETECTOR_CHECK_NAME, summary));
-        } else {
+        } else if !self.warnings.contains(&message) {
             self.warnings.push(message);
         }
     }

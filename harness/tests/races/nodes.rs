@@ -139,6 +139,23 @@ fn machine_without_the_detector_costs_no_points() {
 }
 
 #[test]
+fn go_without_a_c_compiler_tries_no_build_with_the_detector() {
+    let env = require!(set_up_native("go"));
+    env.assert_succeeds("mkdir ids && cp $FIXTURES/scenarios/racy_ids.go ids");
+
+    let grade = env
+        .run_shell(
+            "CC=/dev/null splitbrain grade unique-ids --item races --env CC --format json \
+             --bin ids -- correct",
+        )
+        .json();
+
+    assert_eq!(grade["verdict"], "valid", "{grade:#}");
+    let note = grade["items"][0]["note"].to_string();
+    assert!(note.contains("CC=/dev/null does not work"), "{note}");
+}
+
+#[test]
 fn c11_threads_run_without_the_detector_that_would_crash() {
     let env = require!(set_up_native("cc"));
     env.write(

@@ -1,6 +1,8 @@
 //! Builds the program of a `go run` command in advance. Otherwise the compiler would run under the
 //! tracer at every start.
 
+use workloads::Scenario;
+
 /// The flags of `go run` whose value may be a separate argument.
 const GO_VALUE_FLAGS: [&str; 7] = [
     "-asmflags",
@@ -33,6 +35,16 @@ pub(super) fn build_commands(build: &[String], command: &[String]) -> Vec<Vec<St
         commands.push(go_run.build);
     }
     commands
+}
+
+/// Returns whether `scenario` runs `go build`. With `has_bin`, its background processes do not.
+pub(crate) fn has_go_build(scenario: &Scenario, has_bin: bool) -> bool {
+    scenario
+        .processes
+        .iter()
+        .filter(|process| !(has_bin && process.is_background))
+        .flat_map(|process| build_commands(&process.build, &process.command))
+        .any(|command| is_build(&command))
 }
 
 /// Returns the command that starts a process after its build.

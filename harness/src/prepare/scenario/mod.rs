@@ -47,6 +47,7 @@ use crate::supervisor::ClockMode;
 use crate::supervisor::cancellation::Cancellation;
 use build::{BuildError, BuiltTree, FailedStep};
 use bytecode::Bytecode;
+pub(crate) use go::has_go_build;
 pub(crate) use inputs::add_scenario;
 pub use packages::{MissingPackages, check_packages};
 pub(crate) use packages::{named_programs, package_versions};

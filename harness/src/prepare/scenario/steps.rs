@@ -11,6 +11,7 @@ use super::programs::Programs;
 use super::test_build::TestTool;
 use super::{Root, go};
 use crate::prepare::build::is_go_variable;
+use crate::prepare::race_detector::cgo_variable;
 use crate::program::Program;
 
 /// One command of a root.
@@ -118,6 +119,9 @@ fn build_steps(programs: &Programs<'_>, process: usize) -> Vec<Step> {
         program.dir = dir.map(Path::to_owned);
         if kind == StepKind::GoBuild {
             program.env.retain(|(name, _)| is_go_variable(name));
+            program
+                .env
+                .extend(programs.detects_races.then(cgo_variable));
         }
 
         steps.push(Step {
