@@ -1,5 +1,6 @@
 //! Stops, signals and resumes threads on behalf of the tools in `debug`.
 
+use std::io::{Read, Seek};
 use std::os::unix::net::UnixStream;
 use std::{fs, io};
 
@@ -16,6 +17,18 @@ use crate::sys::watchdog::coarse_time_ms;
 const MAX_REAL_MS: u64 = 10_000;
 const MAX_VIRTUAL_NS: TimeNs = 2_000_000_000;
 const MAX_BYTES: usize = 4 << 20;
+
+/// Opens the stderr of a stopped thread if it is a regular file, as under pytest. The file is
+/// positioned at its end, so that only later output is read.
+fn open_captured_stderr(tid: i32) -> Option<fs::File> {
+    let path = format!("/proc/{tid}/fd/2");
+    if !fs::metadata(&path).ok()?.is_file() {
+        return None;
+    }
+    let mut file = fs::File::open(path).ok()?;
+    file.seek(io::SeekFrom::End(0)).ok()?;
+    Some(file)
+}
 
 impl World {
     /// Returns the node in which a process has just crashed. It dies in the next [`World::run`].
@@ -124,10 +137,16 @@ impl World {
         }
         self.watchdog.revoke_compute_allowance();
 
+        let mut captured_stderr = None;
         if self.tasks.threads().contains_key(&id) && !self.tasks.is_running(id) {
+            captured_stderr = open_captured_stderr(self.thread(id).tid);
             self.request_dump(id, runtime);
         }
-        let dump = self.collect_dump(node, process, saved_now_ns + MAX_VIRTUAL_NS);
+        let mut dump = self.collect_dump(node, process, saved_now_ns + MAX_VIRTUAL_NS);
+        if let Some(file) = captured_stderr {
+            // A part of the dump is better than none.
+            let _ = file.take(MAX_BYTES as u64).read_to_end(&mut dump);
+        }
 
         self.kill(node);
         self.now_ns = saved_now_ns;
