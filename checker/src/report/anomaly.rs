@@ -30,6 +30,9 @@ pub struct Anomaly<Id = u64> {
     /// The test that failed or the error of a crash, with its line of code.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub site: Option<Box<FailureSite>>,
+    /// The result of repeating a failed test with less exploration, if that says anything.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub control: Option<Control>,
     /// A description of the anomaly, with the actual and expected values.
     pub summary: String,
     /// The reasoning that shows the contradiction, with one sentence per step.
@@ -51,6 +54,17 @@ pub struct Anomaly<Id = u64> {
     pub messages: Vec<u64>,
     /// The nodes involved.
     pub nodes: Vec<String>,
+}
+
+/// The result of repeating a failed test with less exploration.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Control {
+    /// The test also fails without exploration.
+    FailsUnexplored,
+    /// The test fails with stalls of this many milliseconds, and passes with shorter ones.
+    NeedsStallMs(u32),
 }
 
 /// The identity of a failure among those of the same kind. It is the same in every run.
@@ -163,6 +177,7 @@ impl<Id> Anomaly<Id> {
             key: None,
             element: None,
             site: None,
+            control: None,
             summary: summary.into(),
             steps: Vec::new(),
             ops: Vec::new(),
@@ -178,6 +193,14 @@ impl<Id> Anomaly<Id> {
     #[must_use]
     pub fn failed_test(&self) -> Option<&FailureSite> {
         self.site.as_deref().filter(|_| !self.is_crash())
+    }
+
+    /// Returns the name of the site, or else the kind. It labels the failure in a table of seeds.
+    #[must_use]
+    pub fn label(&self) -> &str {
+        self.site
+            .as_ref()
+            .map_or(self.kind.as_str(), |site| &site.name)
     }
 
     fn is_crash(&self) -> bool {
@@ -209,6 +232,7 @@ impl<Id> Anomaly<Id> {
             key: self.key,
             element: self.element,
             site: self.site,
+            control: self.control,
             summary: self.summary,
             steps: steps.collect(),
             ops: self.ops.into_iter().map(&convert).collect(),

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use crate::report::anomaly::Anomaly;
 use crate::report::evidence::Evidence;
+use crate::report::test_run::TestRun;
 use crate::report::verdict::Verdict;
 
 /// Named statistics of a check. The map is sorted so that serialized output is deterministic.
@@ -70,6 +71,9 @@ pub struct CheckResult {
     /// The check's share of the run's points, if the scenario gives it one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub score: Option<Score>,
+    /// The tests of the process whose success the check is about.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub test_run: Option<Box<TestRun>>,
     /// Measurements that do not affect the verdict.
     pub stats: CheckStats,
 }
@@ -139,6 +143,7 @@ impl CheckResult {
             summary: summary.into(),
             anomalies: Vec::new(),
             score: None,
+            test_run: None,
             stats: CheckStats::new(),
         }
     }

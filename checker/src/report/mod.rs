@@ -7,6 +7,7 @@
 //! - [`LevelReport`]: the results for every consistency level of a register history.
 //! - [`CheckResult`]: the serializable result of one check of a run. [`AnomalyCollector`] builds
 //!   it.
+//! - [`TestRun`]: the exit code and the tests of a process, as part of its check.
 //! - [`Evidence`]: the observations without which no result can pass.
 //! - [`OpCounts`], [`MessageCounts`], [`LatencyMs`]: the statistics of a run.
 
@@ -20,9 +21,10 @@ mod kind;
 mod levels;
 mod observations;
 mod stats;
+mod test_run;
 mod verdict;
 
-pub use anomaly::{Anomaly, Edge, FailureSite, Relation, Step};
+pub use anomaly::{Anomaly, Control, Edge, FailureSite, Relation, Step};
 pub use anomaly_collector::AnomalyCollector;
 pub use check_result::LONGER_RUN_ADVICE;
 pub(crate) use check_result::not_tested_summary;
@@ -35,6 +37,7 @@ pub use levels::{LevelReport, LevelResult, Quantiles, Staleness};
 use observations::Missing;
 pub use observations::Observations;
 pub use stats::{LatencyMs, MessageCounts, OpCounts};
+pub use test_run::{RunnerSummary, TestResult, TestRun, TestStatus};
 pub use verdict::Verdict;
 
 use std::collections::BTreeMap;

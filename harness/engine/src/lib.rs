@@ -230,6 +230,13 @@ impl<'a> Engine<'a> {
         self
     }
 
+    /// Sets whether the programs are a submission, which fails if it keeps a test from running.
+    #[must_use]
+    pub fn with_grading(mut self, is_graded: bool) -> Self {
+        self.cx.checks.set_graded(is_graded);
+        self
+    }
+
     /// Starts the run, and appends the actions that start the first nodes to `out`.
     pub fn start(&mut self, out: &mut Vec<Output>) {
         let actions = self.nemesis.on_boot(&mut self.cx);

@@ -8,14 +8,11 @@ use hardware::{ClockSkew, DiskFault, LostChange};
 use tracing::debug;
 use vtime::SocketCommand;
 use workloads::Event;
-use workloads::event::{ExitStatus, OutputTail, SelfReport, TestStatus};
+use workloads::event::{ExitStatus, OutputTail, SelfReport};
 
 use super::spec::RunFiles;
 use crate::program::Settings;
-use crate::program::diagnose::{
-    assertions, count_passed_tests, find_empty_test_run, parse_test_record, parse_tests,
-    summarize_exit,
-};
+use crate::program::diagnose::{RunnerOutput, TestRecords, assertions, summarize_exit};
 use crate::supervisor::StderrLog;
 
 const MIN_POLL_INTERVAL_NS: TimeNs = 10_000_000;
@@ -23,18 +20,7 @@ const MIN_POLL_INTERVAL_NS: TimeNs = 10_000_000;
 const TASK_STDOUT_LINES: usize = 2000;
 const TASK_STDERR_LINES: usize = 2000;
 
-/// Limit on the records of tests from one start of a task.
-const MAX_TEST_RECORDS: usize = 20_000;
-
 const MAX_LAST_OUTPUT_CHARS: usize = 280;
-
-/// The records that the test runner of a task has sent since its start.
-#[derive(Default)]
-struct TestRecords {
-    count: usize,
-    /// Whether any test has passed or failed.
-    has_result: bool,
-}
 
 /// A backend that runs the nodes, either as processes or as in-process state machines.
 pub(super) trait NodeBackend {
@@ -115,7 +101,7 @@ pub(super) struct Driver<'a, H> {
     out: Vec<Output>,
     /// The time at which the programs are next checked for reports.
     next_poll_ns: TimeNs,
-    /// The number of records of tests from each task, since its last start.
+    /// The records of tests from each task, since its last start.
     test_records: BTreeMap<usize, TestRecords>,
 }
 
@@ -229,45 +215,25 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
 
     /// Passes a record from the test runner of a task to the engine.
     pub(super) fn on_test_record(&mut self, node: usize, record: &str) {
-        let Some(test) = parse_test_record(record) else {
-            return;
-        };
-        let records = self.test_records.entry(node).or_default();
-        records.count += 1;
-        records.has_result |= matches!(test.status, TestStatus::Passed | TestStatus::Failed);
-
-        if self.files.is_task[node] && records.count <= MAX_TEST_RECORDS {
+        if self.files.is_task[node]
+            && let Some(test) = self.test_records.entry(node).or_default().on_record(record)
+        {
             self.engine
                 .record_report(node, SelfReport::Test(test), &mut self.out);
         }
     }
 
-    /// Reads the tests of a task that has ended from its output, unless it has sent records.
+    /// Passes the remaining reports of the test runner of a task that has ended to the engine.
     fn collect_tests(&mut self, node: usize, stderr_tail: &[String]) {
         if let Some(Some(stdout)) = self.files.stdout.get(node)
             && self.files.is_task[node]
-            && !self.test_records.contains_key(&node)
         {
-            for test in parse_tests(&stdout.tail(), stderr_tail) {
-                self.engine
-                    .record_report(node, SelfReport::Test(test), &mut self.out);
+            let records = self.test_records.entry(node).or_default();
+            let output = RunnerOutput::collect(records, &stdout.tail(), stderr_tail);
+            let tests = output.tests.into_iter().map(SelfReport::Test);
+            for report in tests.chain(output.summary.map(SelfReport::Runner)) {
+                self.engine.record_report(node, report, &mut self.out);
             }
-        }
-    }
-
-    /// Returns the number of tests that a successful task has run, if its output says so. Its
-    /// records decide if there are any, since its output also has the log of the code under test.
-    fn count_tests(&self, node: usize, stdout: &[String], stderr: &[String]) -> Option<SelfReport> {
-        let find_no_tests = || find_empty_test_run(stdout, stderr);
-        match self.test_records.get(&node) {
-            Some(records) if records.has_result => None,
-            Some(_) => Some(SelfReport::NoTests(
-                find_no_tests().unwrap_or_else(|| "0 passed".to_owned()),
-            )),
-            None => match count_passed_tests(stdout, stderr) {
-                0 => find_no_tests().map(SelfReport::NoTests),
-                count => Some(SelfReport::PassedTests(count)),
-            },
         }
     }
 
@@ -301,15 +267,12 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
         let stdout = self.files.stdout.get(node).and_then(Option::as_ref);
         if let Some(log) = stdout
             && self.files.is_task[node]
+            && status.is_failure()
         {
-            if status.is_failure() {
-                let last_line = log.tail().into_iter().rfind(|line| !line.trim().is_empty());
-                summary.last_output = last_line
-                    .filter(|_| stderr_tail.is_empty())
-                    .map(|line| truncate(&line, MAX_LAST_OUTPUT_CHARS));
-            } else if let Some(report) = self.count_tests(node, &log.tail(), &stderr_tail) {
-                self.engine.record_report(node, report, &mut self.out);
-            }
+            let last_line = log.tail().into_iter().rfind(|line| !line.trim().is_empty());
+            summary.last_output = last_line
+                .filter(|_| stderr_tail.is_empty())
+                .map(|line| truncate(&line, MAX_LAST_OUTPUT_CHARS));
         }
 
         let last_lines = match stdout {

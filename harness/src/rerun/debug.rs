@@ -246,7 +246,7 @@ impl<'a> RunEvents<'a> {
         let task = anomaly.nodes.first()?;
         let events = self.last_attempt(task);
         let failure = events.iter().find(|event| {
-            event.failed_test() == Some(&site.name)
+            event.failed_test().as_ref() == Some(&site.name)
                 || matches!(event.kind, NodeEventKind::Exited(_))
         })?;
 

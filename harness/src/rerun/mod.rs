@@ -4,7 +4,8 @@
 //!
 //! `replay` and `shrink` need one run at a time and keep its directory, so they run in this
 //! process. `blame` and `crash_points` need many independent runs, so they use workers.
-//! So does `seeds`, which repeats a test command, and asks `timing` about each failure.
+//! So does `seeds`, which repeats a test command, and asks `timing` and `unexplored` about
+//! each failure.
 //! `diagnosis` examines the new failures of a campaign.
 
 pub mod blame;
@@ -15,6 +16,7 @@ pub mod replay;
 pub(crate) mod seeds;
 pub mod shrink;
 mod timing;
+mod unexplored;
 
 use std::path::Path;
 use std::time::Duration;

@@ -9,12 +9,31 @@ use workloads::event::NodeEventKind;
 use workloads::{Event, resolve_scenario};
 
 use super::timing;
+use super::unexplored::Controls;
 use crate::error::FatalError;
 use crate::run::{self, EventCallback, RunRequest};
 use crate::workers::{Batch, Executor, ProgressLine, Task, TaskResult};
 
-/// Executes one run in this process. If a test command fails, finds out whether that needs a stall.
+/// Executes one run in this process. If a test command fails, finds out whether that needs
+/// exploration.
 pub(crate) fn run_one(
+    request: &RunRequest,
+    watcher: EventCallback<'_>,
+    executor: &mut Executor,
+) -> Result<VerdictDocument, FatalError> {
+    let mut run = run_seed(request, watcher, executor)?;
+    if is_test_command(request) {
+        Controls::default().mark(request, &mut run, executor)?;
+    }
+    Ok(run)
+}
+
+fn is_test_command(request: &RunRequest) -> bool {
+    resolve_scenario(&request.options).is_ok_and(|scenario| scenario.test_command().is_some())
+}
+
+/// Executes one run in this process. If a test command fails, finds out whether that needs a stall.
+fn run_seed(
     request: &RunRequest,
     watcher: EventCallback<'_>,
     executor: &mut Executor,
@@ -31,9 +50,7 @@ pub(crate) fn run_one(
     let mut run = executor
         .block_on(async |stop, settings| run::run(request, &mut on_event, stop, settings).await)?;
 
-    let is_command =
-        resolve_scenario(&request.options).is_ok_and(|scenario| scenario.test_command().is_some());
-    if is_command && run.replayable {
+    if is_test_command(request) && run.replayable {
         let longest_stall_ms = longest_stall_ns.div_ceil(1_000_000) as u32;
         timing::mark_assumptions(request, &mut run, longest_stall_ms, executor)?;
     }
@@ -43,19 +60,30 @@ pub(crate) fn run_one(
 /// Executes the runs in workers, and returns them in the same order. Some are missing after a
 /// signal, or if the tests cannot be built or started.
 pub(crate) fn run_all(
-    requests: impl ExactSizeIterator<Item = RunRequest>,
+    requests: impl ExactSizeIterator<Item = RunRequest> + Clone,
     executor: &mut Executor,
 ) -> Result<Vec<VerdictDocument>, FatalError> {
     let mut progress = executor.reporter.progress("runs");
     progress.set_total(requests.len(), None);
     let mut batch = SeedBatch {
-        waiting: &mut requests.enumerate(),
+        waiting: &mut requests.clone().enumerate(),
         runs: BTreeMap::new(),
         is_futile: false,
         progress,
     };
     executor.run_batch(tempfile::tempdir()?.path(), &mut batch)?;
-    Ok(batch.runs.into_values().collect())
+    let mut runs = batch.runs;
+    drop(batch.progress);
+
+    let mut controls = Controls::default();
+    for (index, request) in requests.enumerate() {
+        if let Some(run) = runs.get_mut(&index)
+            && executor.signal_exit().is_none()
+        {
+            controls.mark(&request, run, executor)?;
+        }
+    }
+    Ok(runs.into_values().collect())
 }
 
 impl Task for RunRequest {
@@ -64,7 +92,7 @@ impl Task for RunRequest {
     type Output = VerdictDocument;
 
     fn execute(self, _: &Path, executor: &mut Executor) -> Result<VerdictDocument, FatalError> {
-        run_one(&self, &mut |_| {}, executor)
+        run_seed(&self, &mut |_| {}, executor)
     }
 }
 

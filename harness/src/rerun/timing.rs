@@ -7,11 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use checker::Verdict;
-use checker::report::CheckResult;
-use results::document::NEEDED_STALLS_STAT;
+use checker::report::{CheckResult, Control};
 use results::{RunDir, VerdictDocument};
-use workloads::checks::test_statuses;
-use workloads::event::TestStatus;
 
 use super::Rerun;
 use super::blame::Trial;
@@ -77,15 +74,12 @@ pub(super) fn mark_assumptions(
 }
 
 fn has_passed(trial: &Trial, name: &str) -> bool {
-    trial.verdict == Verdict::Valid
-        || trial
-            .checks
-            .iter()
-            .any(|check| test_statuses(check).get(name) == Some(&TestStatus::Passed))
+    let test_runs = trial.checks.iter().flat_map(|check| &check.test_run);
+    let mut tests = test_runs.flat_map(|run| &run.tests);
+    trial.verdict == Verdict::Valid || tests.any(|test| test.has_passed() && test.id() == name)
 }
 
 fn annotate(check: &mut CheckResult, thresholds: &BTreeMap<String, Threshold>) {
-    let mut stalls_ms = serde_json::Map::new();
     for index in 0..check.anomalies.len() {
         let Some(site) = &check.anomalies[index].site else {
             continue;
@@ -97,17 +91,12 @@ fn annotate(check: &mut CheckResult, thresholds: &BTreeMap<String, Threshold>) {
         else {
             continue;
         };
-        stalls_ms.insert(site.name.clone(), failing_ms.into());
+        check.anomalies[index].control = Some(Control::NeedsStallMs(failing_ms));
         let message = format!(
             "The seed fails if a thread can stall for {failing_ms} ms, and passes with \
              {passing_ms} ms. The test may depend on the speed of threads, or on their order. \
              To avoid long stalls, pass --option max_stall=1ms."
         );
         check.extend_summary(index, &message);
-    }
-    if !stalls_ms.is_empty() {
-        check
-            .stats
-            .insert(NEEDED_STALLS_STAT.to_owned(), stalls_ms.into());
     }
 }

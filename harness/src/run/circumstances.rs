@@ -20,8 +20,6 @@ const FUTURE_CERTIFICATE: &str = "a certificate is not yet valid at the simulate
     date = \"today\" in [options], or pass --option date=today";
 const FILE_TOO_LARGE: &str = "the sandbox limits the length of a file (--disk-limit)";
 const DENIED_CALL: &str = "the sandbox denies some system calls, such as io_uring (--sandbox off)";
-const ONE_CPU: &str = "virtual time runs one thread at a time, on one CPU. If the test needs \
-    parallel threads, try --time real";
 const MAX_DENIALS: usize = 3;
 /// The virtual time of a program's work from which the report of a failure mentions it.
 const NOTABLE_CHARGE_NS: u64 = 100_000_000;
@@ -88,23 +86,7 @@ impl EndedRun<'_> {
         hints.extend(self.clock_hint().map(str::to_owned));
         hints.extend(self.charge_hint());
         hints.extend(self.traffic_hint());
-        if self.may_need_parallelism() {
-            hints.push(ONE_CPU.to_owned());
-        }
         hints
-    }
-
-    /// Returns whether the user's own tests have failed in virtual time, with no other finding.
-    /// Exploration interleaves threads, so the hint would only cast doubt on the races it finds.
-    fn may_need_parallelism(&self) -> bool {
-        let checks = &self.outcome.report.checks;
-        let mut anomalies = checks.iter().flat_map(|check| &check.anomalies);
-        self.is_traced()
-            && self.spec.plan.options.explore.is_none()
-            && self.spec.scenario.test_command().is_some()
-            && !self.spec.settings.trust.is_graded()
-            && self.checks_verdict() == Verdict::Invalid
-            && anomalies.all(|anomaly| anomaly.kind == AnomalyKind::WrongExit)
     }
 
     /// Says how much virtual time the busiest program was charged, which can explain a timeout.

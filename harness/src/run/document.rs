@@ -1,7 +1,7 @@
 //! Builds and writes the verdict document of a run.
 
 use checker::Verdict;
-use checker::report::{AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyKind, CheckResult};
 use engine::EngineOutcome;
 use engine::plan::Plan;
 use results::document::{
@@ -18,6 +18,7 @@ use super::clock::Reproducibility;
 use super::command::{ExecutionMode, replay_command, test_command};
 use super::setup;
 use crate::driver;
+use crate::program::diagnose::find_waiting_line;
 use crate::program::{Program, Settings};
 
 /// The results of a finished run, from which its verdict document is built.
@@ -51,6 +52,7 @@ pub(super) fn write_verdict(
             remove_maelstrom_note(check);
         }
     }
+    name_waiting_line(&mut report.checks, run.stacks.as_ref());
     let mut base = base_verdict(directory, report.checks, run.recording, run.circumstances);
     base.evidence.uncaught = find_uncaught(plan, &run.nodes, &base);
     run.warnings.extend(run.reproducibility.warnings);
@@ -116,6 +118,25 @@ pub(super) fn write_verdict(
 
     save_verdict(&mut document, directory);
     document
+}
+
+/// Adds the line at which a test hangs to the anomalies of its timeout.
+fn name_waiting_line(checks: &mut [CheckResult], stacks: Option<&NodeStacks>) {
+    let has_tests = checks.iter().any(|check| check.test_run.is_some());
+    let Some(stacks) = stacks.filter(|_| has_tests) else {
+        return;
+    };
+
+    let is_hang = |anomaly: &Anomaly| {
+        anomaly.kind == AnomalyKind::TimedOut && anomaly.nodes.first() == Some(&stacks.node)
+    };
+    for check in checks {
+        if let Some(index) = check.anomalies.iter().position(is_hang)
+            && let Some(line) = find_waiting_line(&stacks.threads, check.anomalies[index].label())
+        {
+            check.extend_summary(index, &format!("It had reached {line}."));
+        }
+    }
 }
 
 /// Returns the first uncaught error, with all nodes that had it. A crash or a failed test at the

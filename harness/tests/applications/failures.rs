@@ -43,7 +43,7 @@ fn each_test_of_pytest_is_a_case() {
     env.assert_prints(
         "cat j.xml",
         0,
-        "<testcase...test_known... <skipped
+        "<testcase...test_known
         ...test_library failed in test_pay.py:9: JSONDecodeError...test_ok",
     );
     env.assert_prints("echo 'p total + 100' | splitbrain debug", 0, "(Pdb) 141");
@@ -64,7 +64,11 @@ fn hung_test_gets_its_stacks() {
          unittest.main()",
     );
     env.assert_succeeds("sed -i 's/t.py/test_reply.py/; s/\"test\"/\"final\"/' app.toml");
-    env.assert_prints(TEST, 1, &format!("It was running T.test_reply.\n{frame}"));
+    env.assert_prints(
+        TEST,
+        1,
+        &format!("It was running T.test_reply. It had reached t.py:3.\n{frame}"),
+    );
 }
 
 #[test]

@@ -22,7 +22,7 @@ fn go_test_runs_from_any_directory_with_its_flags() {
     env.assert_prints(
         &format!("{TEST} -- go test ./..."),
         1,
-        "FAIL: TestWrong failed in counter_test.go:3: wrong sum. ... one thread at a time",
+        "FAIL: TestWrong (counter) failed in counter_test.go:3: wrong sum.",
     );
     env.assert_prints(
         &format!("cd log && {TEST} -- go test -run \"Right|'\" ../..."),

@@ -7,20 +7,30 @@
 //! - `points`: a course's own tests.
 //! - `given_files`: the teacher's files in a submission.
 //! - `control`: a machine that lacks what those tests need.
+//! - `results`: the decision whether the tests have passed.
+//! - `names`: the tests and the lines that a report names.
 
 mod builds;
 mod control;
 mod given_files;
 mod linux;
+mod names;
 mod points;
 mod project;
+mod results;
 mod seeds;
 
-use results::document::ClassDocument;
+use ::results::document::ClassDocument;
 use serde_json::Value;
+use support::Skip;
 use support::test_env::TestEnv;
 
 const TEST: &str = "splitbrain test --seed 1";
+
+fn has_pytest(env: &TestEnv) -> Result<(), Skip> {
+    let import = env.run_shell("/usr/bin/python3 -c 'import _pytest'");
+    Skip::unless(import.is_success(), "pytest is not installed")
+}
 
 /// Writes a Go module whose package `counter` has these test functions.
 fn write_go_module(env: &TestEnv, functions: &str) {

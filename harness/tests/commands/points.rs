@@ -44,7 +44,7 @@ fn each_go_test_earns_its_own_points() {
     assert_eq!(
         verdicts(grade),
         [
-            "invalid", "invalid", "unknown", "unknown", "invalid", "valid"
+            "invalid", "invalid", "invalid", "invalid", "invalid", "valid"
         ],
         "{class:#}"
     );

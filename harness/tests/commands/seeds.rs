@@ -15,7 +15,9 @@ fn exploration_shows_several_cpus() {
     env.assert_succeeds("c++ -O1 -pthread $FIXTURES/commands/pool.cpp -o pool");
 
     env.assert_succeeds(&format!("{TEST} -- ./pool"));
-    env.assert_exits(&format!("{TEST} --explore -- ./pool"), 1);
+    let explored = env.run_json("test --seed 1 --explore -- ./pool");
+    assert_eq!(explored["verdict"], "invalid");
+    assert!(!explored.to_string().contains("fails_unexplored"));
 }
 
 #[test]
@@ -32,6 +34,8 @@ fn table_has_rates_replays_and_assumptions_about_timing() {
     assert_eq!([&wrong["failures"], &wrong["runs"]], [5, 5]);
     assert!(document.to_string().contains("--option max_stall=1ms"));
     assert!(wrong["needed_stall_ms"].is_null());
+    assert_eq!(wrong["fails_unexplored"], true);
+    assert_eq!(impatient["fails_unexplored"], false);
     assert!((8..=64).contains(&impatient["needed_stall_ms"].as_u64().unwrap()));
     env.assert_prints(
         impatient["replay"].as_str().unwrap(),
@@ -94,10 +98,11 @@ fn replay_names_its_checkout_and_tells_tests_apart() {
         env.write(&format!("{dir}/test_it.py"), &source);
     };
     write_test("old", " def test_a(self)");
-    let report = env.stdout(&format!(
-        "cd old; {TEST} --explore --out ../run -- python3 -m unittest 2>&1; test $? = 1"
-    ));
-    assert!(!report.contains("one thread at a time"), "{report}");
+    env.assert_prints(
+        &format!("cd old; {TEST} --explore --out ../run -- python3 -m unittest"),
+        1,
+        "It also fails without --explore.",
+    );
 
     let replay = "cd new && splitbrain replay ../run 2>&1";
     write_test("new", "\n def test_a(self)");

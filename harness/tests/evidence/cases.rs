@@ -15,7 +15,7 @@ fn unobserved_condition_does_not_pass() {
         ("crashed-job", "no error is logged", "unknown"),
         ("deadline", "the alarm is raised within 1 s", "invalid"),
         ("long-body", "no-overdraft", "invalid"),
-        ("all-skipped", "tests-ran", "unknown"),
+        ("all-skipped", "tests", "unknown"),
     ] {
         let run = env.run_json(&format!("test checks/{file}.toml --seed 1"));
         assert_eq!(verdict_of(&run, check), expected, "{file}");

@@ -66,7 +66,7 @@ fn runner_that_finds_no_tests_does_not_pass() {
 
     let verdict = run(&env, &scenario, "");
 
-    super::coverage::assert_unknown(&verdict, "tests-ran", "final ran no tests");
+    super::coverage::assert_unknown(&verdict, "final", "final ran no tests");
 }
 
 #[test]

@@ -139,8 +139,8 @@ pub enum EventKind {
     /// The node has made a call such as `rename log.*`, which completes at this time. Its thread
     /// has yet to continue. Requires [`Settings::watches_events`].
     FileEvent(String, TimeNs),
-    /// A test of unittest or pytest has started or ended. The untrusted text has four lines: the
-    /// status, the name, the location of a failure, and its message.
+    /// unittest, pytest or one of their tests has started or ended. The untrusted text has five
+    /// lines: the process ID, the status, the test's name, a location and a message.
     TestRecord(String),
     /// Something happened at one of the node's sockets.
     Socket(SocketEvent),

@@ -37,7 +37,7 @@ pub use evidence::{
 pub use grade::GradeDocument;
 pub use item::{ItemResult, Mismatch};
 pub use item_cause::ItemCause;
-pub use multi_run::{FailingTest, MultiRunDocument, NEEDED_STALLS_STAT};
+pub use multi_run::{FailingTest, MultiRunDocument};
 pub use sandbox_info::{SandboxInfo, SandboxLevel};
 pub use stats::Stats;
 pub use suite_check::{

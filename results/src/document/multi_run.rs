@@ -1,18 +1,14 @@
 //! `splitbrain/tests/1`: several runs of one test, each with its own seed.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use checker::Verdict;
+use checker::report::{Control, TestResult};
 use schemars::JsonSchema;
 use serde::Serialize;
-use workloads::checks::test_statuses;
-use workloads::event::TestStatus;
 
 use super::VerdictDocument;
-
-/// The statistic of a check that has, for each test whose failure needs a stall, its length in ms.
-pub const NEEDED_STALLS_STAT: &str = "needed_stalls_ms";
 
 /// A test that has failed with some seeds.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -26,7 +22,9 @@ pub struct FailingTest {
     /// The summary of one failure. One that needs no stall is preferred.
     pub summary: String,
     /// The length of the stall that this failure needs, in milliseconds.
-    pub needed_stall_ms: Option<u64>,
+    pub needed_stall_ms: Option<u32>,
+    /// Whether the runs used `--explore`, and the test also fails without it.
+    pub fails_unexplored: bool,
     /// The command that replays this failure.
     pub replay: String,
 }
@@ -82,26 +80,16 @@ fn failing_tests(runs: &[VerdictDocument]) -> Vec<FailingTest> {
         }
     }
 
-    // A crash keeps the later tests from starting.
-    let mut starts: BTreeMap<String, usize> = BTreeMap::new();
-    let mut has_passes = false;
-    for (name, status) in runs
-        .iter()
-        .flat_map(|run| &run.checks)
-        .flat_map(test_statuses)
-    {
-        *starts.entry(name).or_default() += 1;
-        has_passes |= status == TestStatus::Passed;
-    }
-
+    let run_tests = Vec::from_iter(runs.iter().map(reached_tests));
     let mut tests = Vec::new();
     for (name, mut examples) in failures {
-        examples.sort_by_key(|failure| failure.needed_stall_ms);
-        // Some runners name only the tests that fail.
-        let start_count = starts.get(&name).copied().filter(|_| has_passes);
+        examples.sort_by_key(|failure| (!failure.fails_unexplored, failure.needed_stall_ms));
+        let is_test = run_tests.iter().any(|tests| tests.ids.contains(&name));
+        let may_have_run =
+            |tests: &&ReachedTests| !is_test || !tests.may_lack_others || tests.ids.contains(&name);
         tests.push(FailingTest {
             failures: examples.len(),
-            runs: start_count.unwrap_or(runs.len()),
+            runs: run_tests.iter().filter(may_have_run).count(),
             ..examples.swap_remove(0)
         });
     }
@@ -109,17 +97,37 @@ fn failing_tests(runs: &[VerdictDocument]) -> Vec<FailingTest> {
     tests
 }
 
+/// The tests that one run has named.
+#[derive(Default)]
+struct ReachedTests {
+    ids: BTreeSet<String>,
+    /// Whether a crash or a hang has kept other tests from starting.
+    may_lack_others: bool,
+}
+
+fn reached_tests(run: &VerdictDocument) -> ReachedTests {
+    let mut reached = ReachedTests::default();
+    for test_run in run.checks.iter().flat_map(|check| &check.test_run) {
+        reached
+            .ids
+            .extend(test_run.tests.iter().map(TestResult::id));
+        reached.may_lack_others |= test_run.summary.is_none_or(|summary| summary.is_cut_short);
+    }
+    reached
+}
+
 /// Returns the failures of one run by name. A cause that is not a test counts under its kind.
 fn failures_of(run: &VerdictDocument) -> BTreeMap<String, FailingTest> {
-    let to_failure = |name: &str, summary: &str| FailingTest {
+    let to_failure = |name: &str, summary: &str, control| FailingTest {
         name: name.to_owned(),
         failures: 1,
         runs: 1,
         summary: summary.to_owned(),
-        needed_stall_ms: run
-            .checks
-            .iter()
-            .find_map(|check| check.stats.get(NEEDED_STALLS_STAT)?.get(name)?.as_u64()),
+        needed_stall_ms: match control {
+            Some(Control::NeedsStallMs(stall_ms)) => Some(stall_ms),
+            _ => None,
+        },
+        fails_unexplored: control == Some(Control::FailsUnexplored),
         replay: run.replay.clone(),
     };
 
@@ -128,17 +136,16 @@ fn failures_of(run: &VerdictDocument) -> BTreeMap<String, FailingTest> {
         if let Some(site) = &anomaly.site {
             failures
                 .entry(site.name.clone())
-                .or_insert_with(|| to_failure(&site.name, &anomaly.summary));
+                .or_insert_with(|| to_failure(&site.name, &anomaly.summary, anomaly.control));
         }
     }
-    let is_cause_listed = run
-        .primary_anomaly()
-        .is_some_and(|anomaly| anomaly.site.is_some());
+
+    let cause = run.primary_anomaly();
+    let is_cause_listed = cause.is_some_and(|anomaly| anomaly.site.is_some());
     if !is_cause_listed && run.verdict == Verdict::Invalid {
-        failures.insert(
-            run.cause().to_owned(),
-            to_failure(run.cause(), &run.summary),
-        );
+        let control = cause.and_then(|anomaly| anomaly.control);
+        let failure = to_failure(run.cause(), &run.summary, control);
+        failures.insert(run.cause().to_owned(), failure);
     }
     failures
 }

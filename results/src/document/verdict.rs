@@ -10,7 +10,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use strum::IntoStaticStr;
-use workloads::checks::PASSED_TESTS_STAT;
 
 use super::{Circumstances, Evidence, Stats, StopReason, conclude};
 
@@ -222,12 +221,14 @@ impl VerdictDocument {
         if let Some(check) = Self::primary_failure(checks) {
             return check.summary.clone();
         }
-        let passed_tests = checks
-            .iter()
-            .find_map(|check| check.stats.get(PASSED_TESTS_STAT)?.as_u64());
-        if let Some(count) = passed_tests {
-            return format!("{} passed", pluralize(count, "test"));
+        // The other checks of a larger scenario matter as much as its tests.
+        let mut test_runs = checks.iter().filter_map(|check| check.test_run.as_ref());
+        let is_command = checks.iter().filter(|check| check.score.is_some()).count() == 1;
+        let passed_tests = test_runs.next().map_or(0, |run| run.passed_count());
+        if is_command && passed_tests > 0 {
+            return format!("{} passed", pluralize(passed_tests, "test"));
         }
+
         match checks.len() {
             0 => "nothing was checked".to_owned(),
             1 => "1 check passed".to_owned(),

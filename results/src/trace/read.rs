@@ -238,7 +238,7 @@ impl Trace {
                         .entry((node, problem.problem.kind()))
                         .or_insert(self.events.len());
                 }
-                let test = node_event.failed_test().map(str::to_owned);
+                let test = node_event.failed_test();
                 if test.is_some() || matches!(node_event.kind, NodeEventKind::Exited(_)) {
                     self.last_failures.insert((node, test), self.events.len());
                 }

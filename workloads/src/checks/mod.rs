@@ -43,7 +43,6 @@ use panic_guard::{PanicGuard, panic_result};
 pub use recovery::RecoveryTimes;
 use root_cause::CauseAnalyzer;
 use scenario::ScenarioResults;
-pub use scenario::{PASSED_TESTS_STAT, test_statuses};
 pub use self_reports::{satisfied_assertions, worst_self_report};
 use side_channel::{SIDE_CHANNEL, SideChannelMonitor, SideChannelResult};
 use stale_responses::StaleResponses;
@@ -171,6 +170,11 @@ impl<'a> RunChecks<'a> {
             options: options.clone(),
             maelstrom,
         }
+    }
+
+    /// Sets whether the programs are a submission, which fails if it keeps a test from running.
+    pub fn set_graded(&mut self, is_graded: bool) {
+        self.scenario.is_graded = is_graded;
     }
 
     /// Returns the faults of the run so far.

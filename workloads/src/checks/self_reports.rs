@@ -1,5 +1,4 @@
-//! The `assertions`, `sanitizer` and `tests-ran` checks. A run has them only if a program reports
-//! something.
+//! The `assertions` and `sanitizer` checks. A run has them only if a program reports something.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +24,6 @@ pub(super) struct SelfReports {
     violations: AnomalyCollector,
     defects: AnomalyCollector,
     unreadable: Option<String>,
-    no_tests: Option<String>,
 }
 
 impl SelfReports {
@@ -59,13 +57,8 @@ impl SelfReports {
                 self.unreadable
                     .get_or_insert_with(|| format!("{node} {report}."));
             }
-            // The exit code of its task decides whether a test counts.
-            SelfReport::Test(_) | SelfReport::PassedTests(_) => {}
-            SelfReport::NoTests(_) => {
-                let advice = "Check the filter in its command, and why tests are skipped.";
-                self.no_tests
-                    .get_or_insert_with(|| format!("{node} {report}. {advice}"));
-            }
+            // These belong to the check of their task.
+            SelfReport::Test(_) | SelfReport::Runner(_) => {}
             SelfReport::Sanitizer { defect, .. } => {
                 let kind = if defect.starts_with("data race") {
                     AnomalyKind::DataRace
@@ -107,9 +100,6 @@ impl SelfReports {
             checks.insert(position, result.with_stat(SATISFIED_STAT, satisfied));
         }
 
-        if let Some(reason) = self.no_tests {
-            checks.push(CheckResult::unknown("tests-ran", reason));
-        }
         if let Some(result) = self.defects.into_failure(SANITIZER) {
             checks.insert(0, result.with_category(CheckCategory::Crash));
         }

@@ -17,7 +17,6 @@ mod report;
 mod start_error;
 mod storm;
 mod symptom;
-mod test;
 mod traffic;
 
 use std::fmt;
@@ -45,7 +44,6 @@ pub use report::{AssertionState, SelfReport};
 pub use start_error::StartError;
 pub use storm::{Storm, StormCriterion, StormSample};
 pub use symptom::{Exchange, FormatMistake, InitOutput, ServerStage, Symptom};
-pub use test::{TestResult, TestStatus};
 pub use traffic::TrafficCounts;
 
 /// The format of all files in a run directory. It is the `schema` field of the plan.

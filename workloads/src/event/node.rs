@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use checker::formatting::format_list;
+use checker::report::TestStatus;
 use hardware::{DiskHit, LostChange};
 use serde::{Deserialize, Serialize};
 
-use super::{CheckEvent, CheckOutcome, ExitSummary, Problem, SelfReport, Symptom, TestStatus};
+use super::{CheckEvent, CheckOutcome, ExitSummary, Problem, SelfReport, Symptom};
 use crate::fault::FaultSpec;
 
 /// A lifecycle change or a problem of one node.
@@ -100,12 +101,12 @@ pub enum NodeEventKind {
 impl NodeEvent {
     /// Returns the name of the test whose failure the event reports, if it does.
     #[must_use]
-    pub fn failed_test(&self) -> Option<&str> {
+    pub fn failed_test(&self) -> Option<String> {
         if let NodeEventKind::Reported(report) = &self.kind
             && let SelfReport::Test(test) = &**report
             && test.status == TestStatus::Failed
         {
-            Some(&test.name)
+            Some(test.id())
         } else {
             None
         }

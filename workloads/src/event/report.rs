@@ -2,9 +2,8 @@
 
 use std::fmt;
 
+use checker::report::{RunnerSummary, TestResult};
 use serde::{Deserialize, Serialize};
-
-use super::TestResult;
 
 /// A statement of a program about its own state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,10 +20,8 @@ pub enum SelfReport {
     },
     /// The remaining assertions of the program cannot be read, for this reason.
     Unreadable(String),
-    /// A test runner has succeeded without running a test, and has printed this line.
-    NoTests(String),
-    /// A test runner has succeeded, and has counted this many tests.
-    PassedTests(u64),
+    /// A task that has started a known test runner has ended.
+    Runner(RunnerSummary),
     /// A test has started or ended.
     Test(TestResult),
     /// A sanitizer has found a `defect`, such as `data race`. Each of the `accesses` has a form
@@ -72,8 +69,8 @@ impl fmt::Display for SelfReport {
                 Ok(())
             }
             Self::Test(test) => write!(f, "reported that {test}"),
-            Self::PassedTests(count) => write!(f, "passed {count} of its tests"),
-            Self::NoTests(line) => write!(f, "ran no tests (`{line}`)"),
+            Self::Runner(summary) if summary.is_cut_short => write!(f, "left its tests unfinished"),
+            Self::Runner(_) => write!(f, "finished its tests"),
             Self::Unreadable(reason) => write!(f, "wrote assertions that cannot be read: {reason}"),
             Self::Sanitizer { defect, accesses } if accesses.is_empty() => {
                 write!(f, "reported {defect:?}")

@@ -11,6 +11,8 @@ const MAX_LOCATION_CHARS: usize = 100;
 const LIBRARY_PATH_PARTS: &[&str] = &[
     "/lib/python",
     "-packages/",
+    "/lib/ruby/",
+    "/gems/",
     "/node_modules/",
     "node:",
     "/go/src/",
@@ -20,6 +22,8 @@ const LIBRARY_PATH_PARTS: &[&str] = &[
     "/src/sync/",
     "/src/internal/",
     "/vendor/",
+    // `go test` generates this file.
+    "_testmain.go",
     // Modules of Go and of the JDK have this before their version.
     "@",
     "/rustc/",

@@ -20,10 +20,8 @@ mod uncaught;
 pub(crate) use location::parse_source_lines;
 pub(crate) use messages::Lack;
 pub(crate) use sanitizers::SanitizerParser;
-pub(crate) use stack_dump::parse_stack_dump;
+pub(crate) use stack_dump::{find_waiting_line, parse_stack_dump};
 pub use stack_trace::{CrashInfo, summarize_exit};
 pub(crate) use stop_reason::is_kill;
-pub(crate) use test_results::{
-    count_passed_tests, find_empty_test_run, may_be_test_result, parse_test_record, parse_tests,
-};
+pub(crate) use test_results::{RunnerOutput, TestRecords, may_be_test_result};
 pub(crate) use uncaught::UncaughtParser;

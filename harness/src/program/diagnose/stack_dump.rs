@@ -8,6 +8,7 @@ use results::quote::escape_and_truncate_middle;
 use vtime::{Activity, Runtime};
 
 use super::location::{base_name, is_library_path};
+use super::stack_trace::is_go_test;
 
 /// The maximum number of stacks, and of frames of each kind in one.
 const MAX_ITEMS: usize = 30;
@@ -125,6 +126,49 @@ pub(crate) fn parse_stack_dump(
         .collect()
 }
 
+/// Returns the innermost line of the program's own code in the thread that runs the hanging `test`,
+/// or else a script. Returns `None` if several threads may be that one.
+pub(crate) fn find_waiting_line<'a>(threads: &'a [ThreadStack], test: &str) -> Option<&'a str> {
+    let test_words = Vec::from_iter(test.split(['.', ':', '[', '/', ' ']));
+    let is_test_name = |word: &str| word.starts_with("test") || word.starts_with("Test");
+    let rank = |thread: &ThreadStack| {
+        let functions = thread
+            .frames
+            .iter()
+            .filter_map(|frame| frame.split_once(" in "));
+        let mut words = functions.flat_map(|(_, function)| function.split('.'));
+        let is_named = words.any(|word| is_test_name(word) && test_words.contains(&word));
+        (
+            is_go_test(&thread.library_frames),
+            is_named,
+            is_main(thread),
+        )
+    };
+
+    let candidates = Vec::from_iter(threads.iter().filter(|thread| !thread.frames.is_empty()));
+    let best_rank = candidates.iter().map(|thread| rank(thread)).max()?;
+    let mut best = candidates
+        .into_iter()
+        .filter(|thread| rank(thread) == best_rank);
+    let frame = &best.next()?.frames[0];
+    let line = frame.split_once(" in ").map_or(&**frame, |(line, _)| line);
+    best.next().is_none().then_some(line)
+}
+
+/// Returns whether a thread is the first one of a program, in which Python also runs its tests.
+fn is_main(thread: &ThreadStack) -> bool {
+    const FUNCTIONS: [&str; 5] = [
+        "<module>",
+        "main",
+        "main.main",
+        "_callTestMethod",
+        "pytest_pyfunc_call",
+    ];
+    let frames = thread.frames.iter().chain(&thread.library_frames);
+    let mut functions = frames.filter_map(|frame| frame.split_once(" in "));
+    functions.any(|(_, function)| FUNCTIONS.contains(&function))
+}
+
 /// Returns the activity of the thread with a decimal or hexadecimal `id`.
 fn find_activity(threads: &[(i32, Activity)], id: &str) -> Option<Activity> {
     threads
@@ -178,7 +222,7 @@ fn parse_frames(text: &str, pattern: &Regex, runtime: Runtime) -> Frames {
         let is_library = match runtime {
             // Distributions build their packages with relative paths.
             Runtime::Native if !file.starts_with('/') => true,
-            Runtime::Go if function.starts_with("main.") => false,
+            Runtime::Go if function.starts_with("main.") => file.ends_with("_testmain.go"),
             _ => is_library_path(file),
         };
         let list = if is_library {

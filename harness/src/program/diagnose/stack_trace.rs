@@ -130,11 +130,41 @@ fn parse_go(lines: &[&str]) -> Option<CrashInfo> {
         return None;
     }
 
-    let frames: Vec<_> = trace
+    // After a timeout or a deadlock, Go lists all goroutines, and the first is not to blame.
+    let is_hang = [
+        "panic: test timed out ",
+        "fatal error: all goroutines are asleep",
+    ]
+    .iter()
+    .any(|message| lines[start].starts_with(message));
+    let mut goroutines = trace.split(|line| line.starts_with("goroutine "));
+    let test = goroutines.find(|stack| is_hang && is_go_test(stack));
+
+    let frames: Vec<_> = test
+        .unwrap_or(trace)
         .windows(2)
         .filter_map(|pair| parse_go_frame(pair[0], pair[1]))
         .collect();
     Some(CrashInfo::new(lines[start], &frames))
+}
+
+/// Returns whether a goroutine runs a test that waits neither for its subtests nor for its turn.
+pub(super) fn is_go_test(stack: &[impl AsRef<str>]) -> bool {
+    // A frame ends with its function, or continues with the arguments.
+    let calls = |function: &str| {
+        let mut frames = stack.iter().map(AsRef::as_ref);
+        frames.any(|frame| {
+            let rest = frame.split_once(function).map(|(_, rest)| rest);
+            let is_call = rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('('));
+            is_call && !frame.starts_with("created by ")
+        })
+    };
+    let waits = [
+        "testing.(*T).Run",
+        "testing.(*T).Parallel",
+        "testing.tRunner.func1",
+    ];
+    calls("testing.tRunner") && !waits.into_iter().any(calls)
 }
 
 /// Parses the two lines of a Go frame, unless it belongs to the runtime.

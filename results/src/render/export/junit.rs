@@ -8,10 +8,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use checker::Verdict;
-use checker::report::CheckResult;
+use checker::report::{CheckResult, TestStatus};
 use quick_junit::{NonSuccessKind, Report, SerializeError, TestCase, TestCaseStatus, TestSuite};
-use workloads::checks::test_statuses;
-use workloads::event::TestStatus;
 
 use crate::document::{Evidence, GradeDocument, ItemResult, MultiRunDocument, VerdictDocument};
 use crate::quote::escape_control;
@@ -172,24 +170,20 @@ fn test_cases(check: &CheckResult, run: &VerdictDocument) -> Vec<TestCase> {
     let verdict = check.verdict().min(run.verdict);
 
     let mut cases = Vec::new();
-    for (name, test_status) in test_statuses(check) {
+    for test in check.test_run.iter().flat_map(|run| &run.tests) {
+        let name = test.id();
         let anomaly = check
             .anomalies
             .iter()
             .find(|anomaly| anomaly.site.as_ref().is_some_and(|site| site.name == name));
-        let status = match (test_status, anomaly) {
+        let status = match (test.status, anomaly) {
             (_, Some(anomaly)) => {
                 let details = CheckResult::from_anomaly(&name, anomaly.clone());
                 let text = check_text(&details, &run.evidence);
                 status(verdict, &anomaly.summary, anomaly.kind.as_str(), &text)
             }
-            (TestStatus::Failed, None) if verdict == Verdict::Valid => {
-                let mut ignored = TestCaseStatus::skipped();
-                ignored.set_message("The test failed, but its runner exited as expected.");
-                ignored
-            }
             (TestStatus::Failed, None) => status(verdict, "The test failed.", "wrong-exit", ""),
-            (TestStatus::Passed, None) => TestCaseStatus::success(),
+            (TestStatus::Passed | TestStatus::Flaky, None) => TestCaseStatus::success(),
             (TestStatus::Skipped | TestStatus::Running, None) => TestCaseStatus::skipped(),
         };
 
@@ -201,6 +195,7 @@ fn test_cases(check: &CheckResult, run: &VerdictDocument) -> Vec<TestCase> {
         }
         cases.push(case);
     }
+    cases.sort_by(|left, right| left.name.cmp(&right.name));
     cases
 }
 

@@ -51,6 +51,7 @@ fn describe_failure(test: &FailingTest) -> String {
         Some(stall_ms) => {
             format!("{name} (failed with stalls of {stall_ms} ms, passed with shorter ones)")
         }
+        None if test.fails_unexplored => format!("{name} (also fails without --explore)"),
         None if summary.starts_with(name) => summary,
         None => format!("{name}: {summary}"),
     }

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use checker::formatting::format_seconds;
-use workloads::checks::test_statuses;
-use workloads::event::TestStatus;
+use checker::report::TestStatus;
 
 use super::style::{Style, Tone};
 use super::text::{format_paragraph, indent_lines, wrap};
@@ -26,11 +25,9 @@ const MAX_ROWS_PER_LINE: usize = 2;
 /// and so has no time, uses the last lines of a node that it names.
 pub(super) fn render_relevant_stderr(run: &VerdictDocument, style: Style) -> String {
     // The end of a runner's output may be about another test.
-    let has_failed_test = VerdictDocument::primary_failure(&run.checks).is_some_and(|check| {
-        test_statuses(check)
-            .into_values()
-            .any(|status| status == TestStatus::Failed)
-    });
+    let has_failed_test = VerdictDocument::primary_failure(&run.checks)
+        .and_then(|check| check.test_run.as_ref())
+        .is_some_and(|tests| tests.tests_with(TestStatus::Failed).next().is_some());
     if has_failed_test {
         return String::new();
     }

@@ -1,8 +1,10 @@
 //! Describes the outcome of a `[[check]]`, from its definition and the recorded event.
 
 use checker::formatting::{format_list, format_seconds};
+use checker::report::TestResult;
 
-use crate::event::{CheckFailure, ExitStatus, Obstacle, PartialResponse, TaskOutcome, TestResult};
+use super::decision::Decision;
+use crate::event::{CheckFailure, ExitStatus, Obstacle, PartialResponse, TaskOutcome};
 use crate::workload::scenario::{Check, CheckTarget, Scenario};
 
 /// Describes the failure of a check on `process`, followed by the check's own explanation.
@@ -31,15 +33,45 @@ pub(super) fn describe_failure(
     with_explanation(check, message)
 }
 
-/// Describes one of the tests that have made the task `process` fail.
+/// Describes one of the tests that have made the task `process` fail. `failure` is `None` if the
+/// task has exited with code 0.
 pub(super) fn describe_failed_test(
     check: &Check,
     process: &str,
     test: &TestResult,
-    outcome: &TaskOutcome,
+    failure: Option<&CheckFailure>,
 ) -> String {
-    let ending = describe_task(outcome, 0);
+    let ending = match failure {
+        Some(CheckFailure::WrongExit(outcome)) => describe_task(outcome, 0),
+        _ => "exited with code 0 nevertheless".to_owned(),
+    };
     with_explanation(check, format!("{test}. {process} {ending}."))
+}
+
+pub(super) fn describe_unfinished_test(test: &TestResult) -> String {
+    format!("It was running {}.", test.id())
+}
+
+/// Says why the task `process` has not passed, although it has exited with code 0.
+pub(super) fn describe_decision(check: &Check, process: &str, decision: &Decision<'_>) -> String {
+    let message = match decision {
+        Decision::Failed { .. } | Decision::CutShort => {
+            format!("{process} exited with code 0 before its test runner had finished.")
+        }
+        Decision::UnnamedFailure => {
+            format!("{process} exited with code 0, but its test runner reported a failure.")
+        }
+        Decision::Skipped(test) => format!("{test}."),
+        Decision::NoTestPassed => format!(
+            "{process} ran no tests. Check the filter in its command, and why tests are skipped."
+        ),
+        Decision::AnonymousSkip => format!(
+            "{process} skipped a test, and its runner does not tell whether the submission did \
+             that. List the tests that count in the item's `tests`."
+        ),
+        Decision::Passed => return describe_pass(check, process),
+    };
+    with_explanation(check, message)
 }
 
 fn with_explanation(check: &Check, message: String) -> String {

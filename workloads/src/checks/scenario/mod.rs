@@ -1,33 +1,34 @@
 //! The results of a scenario's `[[check]]` tables, and its explanations of anomalies.
 
+mod decision;
 mod describe;
 mod outage;
+mod task_check;
 mod tasks;
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use checker::formatting::pluralize;
-use checker::report::{Anomaly, AnomalyKind, CheckResult, Evidence, FailureSite, Score, Step};
+use checker::report::{Anomaly, AnomalyKind, CheckResult, Evidence, Score, Step};
 
-use crate::event::{
-    CheckEvent, CheckFailure, CheckOutcome, Event, NodeEvent, NodeEventKind, SelfReport,
-    TaskOutcome, TestStatus,
-};
+use crate::event::{CheckEvent, CheckOutcome, Event, NodeEvent, NodeEventKind, SelfReport};
 use crate::timeline::FaultTimeline;
-use crate::workload::scenario::{Check, CheckTarget, Layout, Scenario, TaskPhase};
+use crate::workload::scenario::{Check, CheckTarget, Layout, Scenario};
+use decision::{Assignment, TeacherFile};
+use task_check::TaskCheck;
 pub(super) use tasks::crash_site;
-use tasks::{Attempt, TESTS_STAT, describe_faults, script_site};
-pub use tasks::{PASSED_TESTS_STAT, test_statuses};
+use tasks::{Attempt, test_site};
 
-/// Maximum number of failed tests of one task that become anomalies.
-const MAX_FAILED_TESTS: usize = 100;
 const MAX_SILENCES: usize = 2;
 
 /// Collects the outcomes that the engine reports for the checks of a scenario.
 pub(super) struct ScenarioResults<'a> {
     scenario: &'a Scenario,
+    pub(super) is_graded: bool,
     servers: outage::Servers,
+    /// The IDs of all copies of the process that each check is about.
+    copies: Vec<Vec<String>>,
     outcomes: Vec<Outcome>,
     /// A sentence for each word that `randomize` has replaced.
     replacements: Vec<String>,
@@ -44,9 +45,16 @@ struct Outcome {
 
 impl<'a> ScenarioResults<'a> {
     pub(super) fn new(scenario: &'a Scenario, layout: &Layout) -> Self {
+        let copies_of = |check: &Check| {
+            let subject = check.subject(layout).into_iter();
+            let copies = subject.flat_map(|process| layout.copies_of(process));
+            copies.map(|copy| layout.ids[copy].clone()).collect()
+        };
         Self {
             scenario,
+            is_graded: false,
             servers: outage::Servers::new(layout),
+            copies: scenario.checks.iter().map(copies_of).collect(),
             outcomes: Vec::new(),
             replacements: Vec::new(),
             attempts: BTreeMap::new(),
@@ -78,9 +86,9 @@ impl<'a> ScenarioResults<'a> {
                 let is_in_outage = self.servers.has_outage(faults, event.time_ns);
                 attempt.on_test(test.clone(), faults.windows().len(), is_in_outage);
             }
-            NodeEventKind::Reported(report) if let SelfReport::PassedTests(count) = **report => {
+            NodeEventKind::Reported(report) if let SelfReport::Runner(summary) = **report => {
                 let attempt = self.attempts.entry(event.node.clone()).or_default();
-                attempt.reported_count = Some(count);
+                attempt.summary = Some(summary);
             }
             NodeEventKind::Checked(check) => self.outcomes.push(Outcome {
                 event: CheckEvent::clone(check),
@@ -113,13 +121,6 @@ impl<'a> ScenarioResults<'a> {
                 }
             };
 
-            if let Some(outcome) = outcome
-                && let CheckTarget::Exit(_) = check.target
-                && let Some(attempt) = self.attempts.get(&outcome.process)
-                && !attempt.statuses().is_empty()
-            {
-                result = result.with_stat(TESTS_STAT, serde_json::json!(attempt.statuses()));
-            }
             result.score = Some(Score {
                 max_points: check.points,
                 is_required: check.is_required || check.points == 0,
@@ -132,24 +133,39 @@ impl<'a> ScenarioResults<'a> {
     /// Returns the result of a check that has run, without its score.
     fn to_result(&self, check: &Check, outcome: &Outcome, faults: &FaultTimeline) -> CheckResult {
         let process = &outcome.process;
+        let no_attempt = Attempt::default();
+        let task_check = |task, failure| TaskCheck {
+            scenario: self.scenario,
+            check,
+            task,
+            attempt: self.attempts.get(task).unwrap_or(&no_attempt),
+            failure,
+            faults,
+        };
+
         match &outcome.event.outcome {
+            CheckOutcome::Passed(_) if task_check::demands_success(check) => {
+                let assignment = self.assignment();
+                let copies = self.copies[outcome.event.index].iter();
+                let results = copies.map(|copy| task_check(copy, None).result(&assignment));
+                let worst = results.min_by_key(|result| Reverse(result.verdict()));
+                worst.expect("a check has a subject")
+            }
             CheckOutcome::Passed(count) => {
                 let evidence = Evidence::new(*count, "observation").ok_or("nothing was observed");
                 let summary = describe::describe_pass(check, process);
-                let result = CheckResult::from_evidence(&check.name, &summary, evidence);
-                self.with_passed_tests(result, process)
+                CheckResult::from_evidence(&check.name, &summary, evidence)
             }
             CheckOutcome::Unobserved(obstacle) => {
                 let reason = describe::describe_obstacle(check, process, obstacle);
                 CheckResult::unknown(&check.name, format!("Not tested: {reason}"))
             }
+            CheckOutcome::Failed(failure) if task_check::demands_success(check) => {
+                task_check(process, Some(failure)).result(&self.assignment())
+            }
             CheckOutcome::Failed(failure) if let CheckTarget::Exit(_) = check.target => {
-                let anomalies = self.task_anomalies(check, process, failure, faults);
-                let mut summary = anomalies[0].summary.clone();
-                if anomalies.len() > 1 {
-                    summary += &format!(" ({})", pluralize(anomalies.len() - 1, "more failure"));
-                }
-                CheckResult::invalid(&check.name, summary, anomalies)
+                let anomaly = task_check(process, Some(failure)).exit_anomaly(failure);
+                CheckResult::from_anomaly(&check.name, anomaly)
             }
             CheckOutcome::Failed(failure) => {
                 let summary = describe::describe_failure(self.scenario, check, process, failure);
@@ -158,124 +174,31 @@ impl<'a> ScenarioResults<'a> {
         }
     }
 
-    /// Adds the number of tests to the pass of a test command. Withdraws that pass if the selected
-    /// test is not among them.
-    fn with_passed_tests(&self, result: CheckResult, task: &str) -> CheckResult {
-        let Some(command) = self.scenario.test_command() else {
-            return result;
-        };
-        let Some(attempt) = self.attempts.get(task) else {
-            return result;
-        };
-        if let Some(name) = &command.test
-            && !attempt.has_passed(name)
-        {
-            let summary = format!("Not tested: {name} is missing, was skipped, or did not finish.");
-            return CheckResult::unknown(&result.name, summary);
-        }
-        match attempt.passed_count() {
-            0 => result,
-            count => result.with_stat(PASSED_TESTS_STAT, count),
+    fn assignment(&self) -> Assignment<'a> {
+        let command = self.scenario.test_command();
+        let files = self.scenario.provided_files();
+        Assignment {
+            is_graded: self.is_graded,
+            command: command.map_or(&[], |process| &process.command),
+            selected_test: command.and_then(|process| process.test.as_deref()),
+            teacher_files: files
+                .map(|(path, text)| TeacherFile { path, text })
+                .collect(),
         }
     }
 
-    /// Returns an anomaly for each failed test of a task, or else one for the whole task.
-    fn task_anomalies(
-        &self,
-        check: &Check,
-        task: &str,
-        failure: &CheckFailure,
-        faults: &FaultTimeline,
-    ) -> Vec<Anomaly> {
-        let no_attempt = Attempt::default();
-        let attempt = self.attempts.get(task).unwrap_or(&no_attempt);
-        let to_anomaly =
-            |kind, summary: String, site: Option<FailureSite>, earlier_faults| Anomaly {
-                site: site.map(Box::new),
-                nodes: vec![task.to_owned()],
-                steps: self.describe_attempt(
-                    task,
-                    attempt,
-                    describe_faults(faults, earlier_faults),
-                ),
-                ..Anomaly::new(kind, summary)
-            };
-
-        let mut anomalies = Vec::new();
-        if let CheckFailure::WrongExit(outcome) = failure
-            && matches!(check.target, CheckTarget::Exit(0))
-        {
-            for test in attempt
-                .tests_with(TestStatus::Failed)
-                .take(MAX_FAILED_TESTS)
-            {
-                let summary = describe::describe_failed_test(check, task, &test.result, outcome);
-                anomalies.push(to_anomaly(
-                    outage::classify(test.result.error.as_ref(), test.is_in_outage),
-                    summary,
-                    Some(test.site()),
-                    test.earlier_faults,
-                ));
-            }
-        }
-
-        anomalies.sort_by_key(|anomaly| anomaly.kind == AnomalyKind::OutageError);
-
-        let has_ended_early = failure.kind() == AnomalyKind::TimedOut
-            || attempt.tests_with(TestStatus::Running).next().is_some();
-        if anomalies.is_empty() || has_ended_early {
-            let (kind, site) = match failure {
-                CheckFailure::WrongExit(TaskOutcome::Exited(exit)) => {
-                    let error = exit.error.as_ref().or(exit.last_line.as_ref());
-                    let is_in_outage =
-                        attempt.is_in_outage && self.scenario.has_phase(TaskPhase::Test);
-                    (
-                        outage::classify(error, is_in_outage),
-                        Some(script_site(&check.name, exit)),
-                    )
-                }
-                _ => (failure.kind(), None),
-            };
-            let summary = describe::describe_failure(self.scenario, check, task, failure);
-            anomalies.push(to_anomaly(kind, summary, site, attempt.earlier_faults));
-        }
-        anomalies
-    }
-
-    /// Describes the circumstances in which a task failed.
-    fn describe_attempt(&self, task: &str, attempt: &Attempt, faults: Option<String>) -> Vec<Step> {
-        let mut sentences = Vec::new();
-        if attempt.number > 1 {
-            sentences.push(format!(
-                "This was the last of {} attempts within `recovery`.",
-                attempt.number
-            ));
-        }
-        if self.scenario.has_phase(TaskPhase::Test) {
-            sentences.extend(faults);
-        }
-        if attempt.number > 0 {
-            sentences.push(format!(
-                "Its output is in nodes/{task}.stdout.log and .stderr.log."
-            ));
-        }
-        sentences.into_iter().map(Step::from).collect()
-    }
-
-    /// Names the test that was running when a task timed out or died.
-    fn name_unfinished_tests(&self, check: &mut CheckResult) {
-        let count = check.anomalies.len();
-        for index in 0..count {
+    /// Names the test that was running in the timeout of a task, which other checks report too.
+    fn name_hanging_test(&self, check: &mut CheckResult) {
+        for index in 0..check.anomalies.len() {
             let anomaly = &mut check.anomalies[index];
-            // The exit of the task comes after its failed tests.
-            let is_exit = anomaly.kind == AnomalyKind::WrongExit && index + 1 == count;
-            if (is_exit || anomaly.kind == AnomalyKind::TimedOut)
+            if anomaly.kind == AnomalyKind::TimedOut
+                && anomaly.site.is_none()
                 && let Some(task) = anomaly.nodes.first()
                 && let Some(attempt) = self.attempts.get(task.as_str())
-                && let Some(test) = attempt.tests_with(TestStatus::Running).last()
+                && let Some(test) = attempt.to_test_run(None).unfinished_test()
             {
-                anomaly.site = Some(Box::new(test.site()));
-                check.extend_summary(index, &format!("It was running {}.", test.result.name));
+                anomaly.site = Some(Box::new(test_site(test)));
+                check.extend_summary(index, &describe::describe_unfinished_test(test));
             }
         }
     }
@@ -293,7 +216,7 @@ impl<'a> ScenarioResults<'a> {
     /// Adds the replaced words and the texts of `[explain]` to the anomalies in `results`.
     pub(super) fn explain(&self, results: &mut [CheckResult]) {
         for check in &mut *results {
-            self.name_unfinished_tests(check);
+            self.name_hanging_test(check);
             self.name_silent_peers(check);
         }
 

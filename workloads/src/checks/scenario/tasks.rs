@@ -3,17 +3,10 @@
 use std::collections::BTreeMap;
 
 use checker::formatting::{format_list, format_seconds};
-use checker::report::{CheckResult, FailureSite};
-use serde::Deserialize;
+use checker::report::{FailureSite, RunnerSummary, TestResult, TestRun, TestStatus};
 
-use crate::event::{ExitSummary, TestResult, TestStatus};
+use crate::event::ExitSummary;
 use crate::timeline::{FaultTimeline, FaultWindow};
-
-/// The statistic of a task's check that has the status of each test.
-pub(super) const TESTS_STAT: &str = "tests";
-
-/// The statistic of a test command that has the number of its passed tests.
-pub const PASSED_TESTS_STAT: &str = "passed_tests";
 
 /// Maximum number of faults that the failure of a task lists.
 const MAX_LISTED_FAULTS: usize = 4;
@@ -27,15 +20,17 @@ pub(super) struct Attempt {
     pub(super) earlier_faults: usize,
     /// Whether a server was out of reach when the process exited.
     pub(super) is_in_outage: bool,
-    /// The number of passed tests according to the summary of the runner.
-    pub(super) reported_count: Option<u64>,
+    pub(super) summary: Option<RunnerSummary>,
     /// The tests in the order of their first reports.
     tests: Vec<Test>,
+    /// The index of each test, by its ID.
     test_indices: BTreeMap<String, usize>,
 }
 
 pub(super) struct Test {
-    pub(super) result: TestResult,
+    /// The last status, with the details of the first failure.
+    result: TestResult,
+    has_failed: bool,
     /// Whether a server was out of reach when it ended.
     pub(super) is_in_outage: bool,
     /// The number of faults before its last report.
@@ -57,80 +52,56 @@ impl Attempt {
         earlier_faults: usize,
         is_in_outage: bool,
     ) {
-        if let Some(&index) = self.test_indices.get(&result.name) {
-            if self.tests[index].result.status != TestStatus::Failed {
-                self.tests[index].is_in_outage = is_in_outage;
-            }
-            self.tests[index].result.merge(result);
-            self.tests[index].earlier_faults = earlier_faults;
-        } else {
-            self.test_indices
-                .insert(result.name.clone(), self.tests.len());
+        let next_index = self.tests.len();
+        let index = *self.test_indices.entry(result.id()).or_insert(next_index);
+        if index == next_index {
             self.tests.push(Test {
-                result,
+                result: result.clone(),
+                has_failed: false,
                 is_in_outage,
                 earlier_faults,
             });
         }
-    }
 
-    pub(super) fn tests_with(&self, status: TestStatus) -> impl Iterator<Item = &Test> {
-        self.tests
-            .iter()
-            .filter(move |test| test.result.status == status)
-    }
-
-    pub(super) fn passed_count(&self) -> u64 {
-        self.reported_count
-            .unwrap_or_else(|| self.tests_with(TestStatus::Passed).count() as u64)
-    }
-
-    /// Returns whether the test that the command has selected by `name` has passed. A class, or a
-    /// test with parameters, passes if all of its cases do.
-    pub(super) fn has_passed(&self, name: &str) -> bool {
-        if let Some(&index) = self.test_indices.get(name) {
-            return self.tests[index].result.status == TestStatus::Passed;
+        let test = &mut self.tests[index];
+        test.earlier_faults = earlier_faults;
+        if !test.has_failed {
+            test.is_in_outage = is_in_outage;
         }
-        // Some runners name only the tests that fail.
-        if self.tests.is_empty() {
-            return self.reported_count.is_some();
-        }
-
-        let is_case = |test: &&Test| {
-            test.result
-                .name
-                .strip_prefix(name)
-                .is_some_and(|rest| rest.starts_with(['.', ':', '[']))
-        };
-        let mut cases = self.tests.iter().filter(is_case).peekable();
-        cases.peek().is_some() && cases.all(|test| test.result.status == TestStatus::Passed)
+        test.update(result);
     }
 
-    pub(super) fn statuses(&self) -> BTreeMap<&str, TestStatus> {
-        self.tests
-            .iter()
-            .map(|test| (test.result.name.as_str(), test.result.status))
-            .collect()
+    /// Returns the result of the attempt, which has ended with the code `exit`.
+    pub(super) fn to_test_run(&self, exit: Option<i32>) -> TestRun {
+        let tests = self.tests.iter().map(|test| test.result.clone());
+        TestRun::new(exit, tests.collect(), self.summary)
+    }
+
+    /// Returns the circumstances of one of the tests in [`Self::to_test_run`].
+    pub(super) fn test(&self, result: &TestResult) -> &Test {
+        &self.tests[self.test_indices[&result.id()]]
     }
 }
 
 impl Test {
-    pub(super) fn site(&self) -> FailureSite {
-        FailureSite {
-            name: self.result.name.clone(),
-            location: self.result.location.clone(),
-        }
+    /// Applies a report. Only a pass makes up for an earlier failure.
+    fn update(&mut self, report: TestResult) {
+        self.has_failed |= report.status == TestStatus::Failed;
+        let status = match report.status {
+            TestStatus::Passed if self.has_failed => TestStatus::Flaky,
+            _ if self.has_failed => TestStatus::Failed,
+            status => status,
+        };
+        self.result.merge(report);
+        self.result.status = status;
     }
 }
 
-/// Returns the status of each test that the task of a check has run, by name.
-#[must_use]
-pub fn test_statuses(check: &CheckResult) -> BTreeMap<String, TestStatus> {
-    check
-        .stats
-        .get(TESTS_STAT)
-        .and_then(|tests| BTreeMap::deserialize(tests).ok())
-        .unwrap_or_default()
+pub(super) fn test_site(test: &TestResult) -> FailureSite {
+    FailureSite {
+        name: test.id(),
+        location: test.location.clone(),
+    }
 }
 
 /// Identifies the failure of a task without a test runner, by its stack trace or its last line.

@@ -45,4 +45,13 @@ impl Scenario {
         let has_steps = !process.build.is_empty() || !self.prepare.is_empty();
         (is_in_project && is_single_test && !has_steps).then_some(process)
     }
+
+    /// Returns the path and the text of each file that comes with the scenario. In a graded item,
+    /// these are the teacher's.
+    pub(crate) fn provided_files(&self) -> impl Iterator<Item = (&str, &str)> {
+        let written = self.files.iter().map(|file| (&file.path, &file.text));
+        written
+            .chain(&self.shipped_files)
+            .map(|(path, text)| (path.as_str(), text.as_str()))
+    }
 }

@@ -16,5 +16,8 @@ for word; do
     esac
 done
 
+# Tests of different packages may have the same name.
+package=${dir#"$TOP"}
+printf 'echo%s\n' "$(quote "=== PACKAGE ${package#/}")" >"$record/command"
 # Only verbose output names the tests that passed.
-printf 'cd%s && exec%s "$@"\n' "$(quote "$dir")" "$(quote "$executable" -test.v "$@")" >"$record/command"
+printf 'cd%s && exec%s "$@"\n' "$(quote "$dir")" "$(quote "$executable" -test.v "$@")" >>"$record/command"

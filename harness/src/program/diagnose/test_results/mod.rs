@@ -2,48 +2,61 @@
 //!
 //! In virtual time, unittest and pytest send records through the tracer instead.
 
+mod go;
+mod records;
 mod runners;
 mod summary;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::LazyLock;
 
 use checker::formatting::truncate;
+use checker::report::{RunnerSummary, TestResult, TestStatus};
 use regex::{Captures, Regex};
 use results::quote::strip_ansi;
-use serde::Deserialize;
-use workloads::event::{TestResult, TestStatus};
 
-use super::CrashInfo;
 use super::location::{base_name, is_library_path};
-use runners::{Format, RUNNERS};
-pub(crate) use summary::{count_passed_tests, find_empty_test_run};
+pub(crate) use records::TestRecords;
+use runners::{Format, RUNNERS, Runner};
 
 const MAX_TEXT_CHARS: usize = 200;
-/// The error of a test with a data race. Go reports it at a line of its own `testing.go`.
-const GO_RACE_ERROR: &str = "race detected during execution of test";
 
-/// Parses a [`vtime::EventKind::TestRecord`].
-pub(crate) fn parse_test_record(record: &str) -> Option<TestResult> {
-    let mut lines = record.split('\n');
-    Some(TestResult {
-        status: lines.next()?.parse().ok()?,
-        name: lines.next().and_then(to_text)?,
-        location: lines.next().and_then(to_text),
-        error: lines.next().and_then(to_text),
-    })
+/// The statements of the test runners in the output of a task.
+#[derive(Default)]
+pub(crate) struct RunnerOutput {
+    /// The tests in order. One that has run in several processes appears several times.
+    pub(crate) tests: Vec<TestResult>,
+    pub(crate) summary: Option<RunnerSummary>,
 }
 
-/// Returns the tests that the output names, in order. Takes time linear in its length.
-pub(crate) fn parse_tests(stdout: &[String], stderr: &[String]) -> Vec<TestResult> {
-    let output = plain_output(stdout, stderr);
-    RUNNERS
-        .iter()
-        .flat_map(|runner| runner.formats)
-        .filter(|format| format.markers.iter().any(|marker| output.contains(marker)))
-        .map(|format| combine(format.parse_sections(&output)))
-        .find(|tests| !tests.is_empty())
-        .unwrap_or_default()
+/// The part of the output that belongs to one package, executable or file.
+struct Unit<'a> {
+    name: Option<&'a str>,
+    text: &'a str,
+}
+
+impl RunnerOutput {
+    /// Returns what a task has reported apart from the tests in its `records`. If there are any
+    /// such tests, its output is not read, because that also has the log of the code under test.
+    pub(crate) fn collect(records: &TestRecords, stdout: &[String], stderr: &[String]) -> Self {
+        let mut output = if records.has_tests() {
+            Self::default()
+        } else {
+            Self::parse(stdout, stderr)
+        };
+        let summaries = records.summary().into_iter().chain(output.summary);
+        output.summary = summaries.reduce(summary::merge);
+        output
+    }
+
+    /// Reads the output of a task. Takes time linear in its length.
+    fn parse(stdout: &[String], stderr: &[String]) -> Self {
+        let output = plain_output(stdout, stderr);
+        let mut results = RUNNERS.iter().map(|runner| runner.parse_tests(&output));
+        Self {
+            tests: results.find(|tests| !tests.is_empty()).unwrap_or_default(),
+            summary: summary::parse(&output),
+        }
+    }
 }
 
 /// Returns whether a line may be about a test of Go or Rust, whose results are spread over all of
@@ -51,8 +64,11 @@ pub(crate) fn parse_tests(stdout: &[String], stderr: &[String]) -> Vec<TestResul
 pub(crate) fn may_be_test_result(line: &[u8]) -> bool {
     let text = line.trim_ascii_start();
     let is_go_log = text.len() < line.len() && memchr::memmem::find(text, b".go:").is_some();
+    let has_header = memchr::memmem::find(text, b"=== ").is_some();
     is_go_log
-        || ["--- ", "=== ", "test "]
+        || has_header
+        || text.ends_with(b"PASS")
+        || ["--- ", "test ", "FAIL", "ok  \t"]
             .iter()
             .any(|start| text.starts_with(start.as_bytes()))
 }
@@ -63,74 +79,140 @@ fn compile(pattern: &str) -> Regex {
     Regex::new(&format!("(?m){ascii}")).expect("the pattern is valid")
 }
 
-/// A line of `go test -json`.
-#[derive(Deserialize)]
-#[serde(rename_all = "PascalCase")]
-struct GoEvent {
-    test: Option<String>,
-    #[serde(default)]
-    output: String,
-}
-
 /// Joins the output of a task, without colors. Events of Go become the text of `go test -v`.
 fn plain_output(stdout: &[String], stderr: &[String]) -> String {
+    let mut events = go::JsonOutput::default();
     let mut text = String::new();
-    let mut current_test = None;
     for line in stdout.iter().chain(stderr) {
-        if line.contains("\"Action\":")
-            && let Ok(event) = serde_json::from_str::<GoEvent>(line)
-        {
-            if let Some(test) = &event.test
-                && event.test != current_test
-            {
-                text += &format!("=== NAME {test}\n");
-            }
-            current_test = event.test;
-            text += &event.output;
-        } else {
+        let is_event = events.push(line);
+        if !is_event {
             text += line;
             text.push('\n');
         }
     }
-    strip_ansi(&text)
+    strip_ansi(&(events.into_text() + &text))
 }
 
-impl Format {
-    fn parse_sections(&self, output: &str) -> Vec<TestResult> {
-        let location_regex = LazyLock::new(|| compile(self.location));
-        let error_regex = LazyLock::new(|| compile(self.error));
-        let headers: Vec<Captures<'_>> = compile(self.header).captures_iter(output).collect();
-        let start_of = |header: &Captures<'_>| header.get(0).map_or(0, |line| line.start());
+impl Runner {
+    /// Returns the tests in the first format that names any.
+    fn parse_tests(&self, output: &str) -> Vec<TestResult> {
+        for format in self.formats {
+            if !format.markers.iter().any(|marker| output.contains(marker)) {
+                continue;
+            }
 
+            let patterns = Patterns::new(format);
+            let mut tests = Vec::new();
+            for unit in self.split_units(output) {
+                let mut unit_tests = combine(patterns.parse_sections(&unit));
+                (self.amend)(&mut unit_tests, &unit);
+                tests.extend(unit_tests);
+            }
+            if !tests.is_empty() {
+                return tests;
+            }
+        }
+        Vec::new()
+    }
+
+    fn split_units<'a>(&self, output: &'a str) -> Vec<Unit<'a>> {
+        let mut units = Vec::new();
+        let mut start = 0;
+        let mut name = None;
+        if let Some(pattern) = self.unit_boundary {
+            for boundary in compile(pattern).captures_iter(output) {
+                let group = |key| boundary.name(key).map(|text| text.as_str());
+                let end = start_of(&boundary);
+                units.push(Unit {
+                    name: name.or(group("previous")),
+                    text: &output[start..end],
+                });
+                start = end;
+                name = group("next");
+            }
+        }
+        let text = &output[start..];
+        units.push(Unit { name, text });
+        units
+    }
+}
+
+fn start_of(captures: &Captures<'_>) -> usize {
+    captures.get(0).map_or(0, |text| text.start())
+}
+
+/// The compiled patterns of a [`Format`].
+struct Patterns {
+    header: Regex,
+    location: Regex,
+    error: Regex,
+    file: Option<Regex>,
+    is_cause_last: bool,
+}
+
+impl Patterns {
+    fn new(format: &Format) -> Self {
+        Self {
+            header: compile(format.header),
+            location: compile(format.location),
+            error: compile(format.error),
+            file: format.file.map(compile),
+            is_cause_last: format.is_cause_last,
+        }
+    }
+
+    fn parse_sections(&self, unit: &Unit<'_>) -> Vec<TestResult> {
+        let output = unit.text;
+        let headers: Vec<Captures<'_>> = self.header.captures_iter(output).collect();
         let suites: BTreeSet<&str> = output
             .lines()
             .filter_map(|line| line.trim_start().strip_prefix("▶ "))
             .collect();
+
         let mut results = Vec::new();
         for (index, header) in headers.iter().enumerate() {
             let end = headers.get(index + 1).map_or(output.len(), start_of);
             let section = &output[start_of(header)..end];
             // Node.js reports a suite like a test, and Jest does so for its log.
             let is_suite = section.contains("type: 'suite'") || suites.contains(&header["name"]);
-            if is_suite || header[0].ends_with("● Console") {
-                continue;
+            if !is_suite && !header[0].ends_with("● Console") {
+                results.push(self.parse_section(header, section, unit));
             }
-
-            let mut result = TestResult {
-                name: truncate(&header["name"], MAX_TEXT_CHARS),
-                status: parse_status(header),
-                location: self
-                    .find_cause(&location_regex, section)
-                    .and_then(|place| to_text(&base_name(place).replace("\", line ", ":"))),
-                error: self.find_cause(&error_regex, section).and_then(to_text),
-            };
-            if let Some(panic) = find_go_panic(section) {
-                result.location = panic.location;
-                result.error = Some(panic.error);
-            }
-            results.push(result);
         }
         results
+    }
+
+    fn parse_section(&self, header: &Captures<'_>, section: &str, unit: &Unit<'_>) -> TestResult {
+        let file = self.file.as_ref().and_then(|regex| regex.captures(section));
+        let unit_name = header
+            .name("unit")
+            .or(file.and_then(|file| file.name("unit")))
+            .map(|text| text.as_str())
+            .or(unit.name);
+        // Mocha spreads a name over several lines.
+        let name = Vec::from_iter(header["name"].lines().map(str::trim)).join(" ");
+
+        let mut test = TestResult {
+            name: truncate(&name, MAX_TEXT_CHARS),
+            unit: unit_name.and_then(to_text),
+            status: parse_status(header),
+            location: self
+                .find_cause(&self.location, section)
+                .and_then(|place| to_text(&base_name(place).replace("\", line ", ":"))),
+            error: self.find_cause(&self.error, section).and_then(to_text),
+        };
+        // Since Python 3.11, unittest repeats the name after the class.
+        if let Some(full_name) = test
+            .unit
+            .take_if(|unit| unit.ends_with(&format!(".{name}")))
+        {
+            test.name = full_name;
+        }
+        if let Some(panic) = go::find_panic(section) {
+            test.location = panic.location;
+            test.error = Some(panic.error);
+        }
+        test
     }
 
     /// Returns the message, or the place outside of libraries, that explains a failure.
@@ -153,45 +235,29 @@ impl Format {
 fn parse_status(header: &Captures<'_>) -> TestStatus {
     match header.name("status").map(|word| word.as_str()) {
         _ if header.name("skip").is_some() => TestStatus::Skipped,
-        Some("SKIP" | "ignored" | "﹣") => TestStatus::Skipped,
+        Some("SKIP" | "ignored" | "﹣" | "○") => TestStatus::Skipped,
         Some("PASS" | "ok" | "✓" | "✔") => TestStatus::Passed,
-        Some("FAIL" | "FAILED" | "not ok" | "✕" | "✖" | "●") | None => TestStatus::Failed,
+        Some("FAIL" | "FAILED" | "not ok" | "✖") | None => TestStatus::Failed,
         Some(_) => TestStatus::Running,
     }
-}
-
-fn find_go_panic(section: &str) -> Option<CrashInfo> {
-    let start = section.find("\npanic: ")?;
-    CrashInfo::from_stderr(&Vec::from_iter(section[start..].lines().map(str::to_owned)))
 }
 
 /// Merges the sections about each test.
 fn combine(sections: Vec<TestResult>) -> Vec<TestResult> {
     let mut tests: Vec<TestResult> = Vec::new();
     let mut indices = BTreeMap::new();
-    let mut failed_parents = BTreeSet::new();
     for section in sections {
-        if section.status == TestStatus::Failed
-            && let Some((parent, _)) = section.name.rsplit_once('/')
-        {
-            failed_parents.insert(parent.to_owned());
-        }
-
-        let index = *indices.entry(section.name.clone()).or_insert(tests.len());
+        let index = *indices.entry(section.id()).or_insert(tests.len());
         match tests.get_mut(index) {
             Some(test) => test.merge(section),
             None => tests.push(section),
         }
     }
 
-    // A test of Go fails along with its subtests.
-    tests.retain(|test| !failed_parents.contains(&test.name));
     for test in &mut tests {
         if test.status != TestStatus::Failed {
             test.location = None;
             test.error = None;
-        } else if test.error.as_deref() == Some(GO_RACE_ERROR) {
-            test.location = None;
         }
     }
     tests
@@ -214,9 +280,13 @@ mod tests {
             ("go", include_str!("outputs/go.txt")),
             ("go-json", include_str!("outputs/go-json.txt")),
             ("jest", include_str!("outputs/jest.txt")),
+            ("jest, two files", include_str!("outputs/jest-files.txt")),
+            ("minitest", include_str!("outputs/minitest.txt")),
+            ("mocha", include_str!("outputs/mocha.txt")),
             ("node-spec", include_str!("outputs/node-spec.txt")),
             ("pytest", include_str!("outputs/pytest.txt")),
             ("tap", include_str!("outputs/tap.txt")),
+            ("test-unit", include_str!("outputs/test-unit.txt")),
             ("unittest", include_str!("outputs/unittest.txt")),
             ("pytest --tb=no", "FAILED t.py::test_a - assert 2 == 1"),
             ("a script", "got 2"),
@@ -224,18 +294,14 @@ mod tests {
 
         let mut text = String::new();
         for (runner, output) in outputs {
-            text += &format!("{runner}\n");
-            for test in parse_tests(&Vec::from_iter(output.lines().map(str::to_owned)), &[]) {
+            let lines = Vec::from_iter(output.lines().map(str::to_owned));
+            let output = RunnerOutput::parse(&lines, &[]);
+            let has_failures = output.summary.is_some_and(|summary| summary.has_failures);
+            text += &format!("{runner} (summary has failures: {has_failures})\n");
+            for test in output.tests {
                 text += &format!("  {test}\n");
             }
         }
         insta::assert_snapshot!(text);
-    }
-
-    #[test]
-    fn ignores_malformed_records() {
-        for record in ["", "failed", "failed\n", "rerun\ntest_a\n\n"] {
-            assert_eq!(parse_test_record(record), None, "{record:?}");
-        }
     }
 }

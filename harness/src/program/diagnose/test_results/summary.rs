@@ -1,59 +1,61 @@
-//! Reads from the output of a test runner how many tests ran.
+//! Reads the totals of a test runner from its output.
 
-use checker::formatting::truncate;
+use checker::report::RunnerSummary;
 use regex::Regex;
 
+use super::compile;
 use super::runners::{RUNNERS, Runner};
-use super::{compile, plain_output};
 
-/// Returns the line in which a successful runner says that it ran no test, unless another line
-/// shows that it did, for example in another package.
-pub(crate) fn find_empty_test_run(stdout: &[String], stderr: &[String]) -> Option<String> {
-    let output = plain_output(stdout, stderr);
+/// Returns the totals of all runners in `output`, or `None` if it shows no known runner.
+pub(super) fn parse(output: &str) -> Option<RunnerSummary> {
     if output.is_empty() {
         return None;
     }
-
-    let mut empty_summary = None;
-    for runner in RUNNERS {
-        match runner.count_tests(&output) {
-            Some(TestCount::Exactly(_) | TestCount::AtLeastOne) => return None,
-            Some(TestCount::Zero(line)) => empty_summary = empty_summary.or(Some(line)),
-            None => {}
-        }
-    }
-
-    let line = empty_summary?.replace("\n\n", ": ").replace('\n', ": ");
-    Some(truncate(line.trim_matches(['=', ' ']), 100))
+    let summaries = RUNNERS.iter().filter_map(|runner| runner.summarize(output));
+    summaries.reduce(merge)
 }
 
-/// Returns the number of tests that a successful runner has passed, or 0 if it does not say.
-pub(crate) fn count_passed_tests(stdout: &[String], stderr: &[String]) -> u64 {
-    let output = plain_output(stdout, stderr);
-    if output.is_empty() {
-        return 0;
+/// Combines the totals of two runners. They may have counted the same tests, so one count is kept.
+pub(super) fn merge(first: RunnerSummary, second: RunnerSummary) -> RunnerSummary {
+    RunnerSummary {
+        passed: match (first.passed, second.passed) {
+            (Some(0), passed) | (None, passed @ Some(1..)) | (passed, _) => passed,
+        },
+        has_failures: first.has_failures || second.has_failures,
+        has_anonymous_skips: first.has_anonymous_skips || second.has_anonymous_skips,
+        is_cut_short: first.is_cut_short || second.is_cut_short,
     }
-    let mut counts = RUNNERS.iter().map(|runner| runner.count_tests(&output));
-    let exact = counts.find_map(|count| match count {
-        Some(TestCount::Exactly(count)) => Some(count),
-        _ => None,
-    });
-    exact.unwrap_or(0)
-}
-
-/// The number of tests that one runner has run.
-enum TestCount<'a> {
-    /// None, according to this summary.
-    Zero(&'a str),
-    Exactly(u64),
-    AtLeastOne,
 }
 
 impl Runner {
-    /// Returns `None` if `output` has no summary of this runner.
-    fn count_tests<'a>(&self, output: &'a str) -> Option<TestCount<'a>> {
-        let mut first_summary = None;
-        let mut passed: u64 = 0;
+    /// Returns `None` if `output` has no line of this runner.
+    fn summarize(&self, output: &str) -> Option<RunnerSummary> {
+        let has_any = |patterns: &[&str]| {
+            let mut regexes = patterns.iter().map(|pattern| whole_lines(pattern));
+            regexes.any(|regex| regex.is_match(output))
+        };
+        let count = self.count_passed_tests(output);
+        let ending = self.read_endings(output);
+        let has_failures = has_any(self.failures) || (count.is_some() && ending.has_failed);
+
+        let is_present = count.is_some() || has_failures || ending.is_missing;
+        if !is_present || has_any(self.superseded_by) {
+            return None;
+        }
+
+        let count = count.unwrap_or(0);
+        let is_uncounted = count == 0 && has_any(self.passed_tests);
+        Some(RunnerSummary {
+            passed: (!is_uncounted).then_some(count),
+            has_failures,
+            has_anonymous_skips: has_any(self.anonymous_skips),
+            is_cut_short: ending.is_missing,
+        })
+    }
+
+    /// Adds up the summaries, if there are any.
+    fn count_passed_tests(&self, output: &str) -> Option<u64> {
+        let mut passed = None;
         for pattern in self.summaries {
             for captures in whole_lines(pattern).captures_iter(output) {
                 let count = |name| {
@@ -66,28 +68,42 @@ impl Runner {
                 } else {
                     count("total")
                 };
-                passed = passed.saturating_add(total.saturating_sub(count("skipped")));
-                first_summary = first_summary.or(captures.get(0));
+                let sum: &mut u64 = passed.get_or_insert(0);
+                *sum = sum.saturating_add(total.saturating_sub(count("skipped")));
             }
         }
-        if passed > 0 {
-            return Some(TestCount::Exactly(passed));
-        }
-        let summary = first_summary?.as_str();
-
-        let has_any = |patterns: &[&str]| {
-            patterns
-                .iter()
-                .any(|pattern| whole_lines(pattern).is_match(output))
-        };
-        if has_any(self.superseded_by) {
-            None
-        } else if has_any(self.passed_tests) {
-            Some(TestCount::AtLeastOne)
-        } else {
-            Some(TestCount::Zero(summary))
-        }
+        passed
     }
+
+    fn read_endings(&self, output: &str) -> Ending {
+        let mut ending = Ending::default();
+        let Some(span) = self
+            .span
+            .as_ref()
+            .filter(|span| output.contains(span.marker))
+        else {
+            return ending;
+        };
+
+        let start_regex = whole_lines(span.start);
+        let end_regex = whole_lines(span.end);
+        for unit in self.split_units(output) {
+            let start = start_regex.find_iter(unit.text).last();
+            let rest = &unit.text[start.map_or(0, |line| line.start())..];
+            match end_regex.captures_iter(rest).last() {
+                Some(end) => ending.has_failed |= end.name("failed").is_some(),
+                None => ending.is_missing |= start.is_some(),
+            }
+        }
+        ending
+    }
+}
+
+/// The way in which the units of one runner have ended.
+#[derive(Default)]
+struct Ending {
+    is_missing: bool,
+    has_failed: bool,
 }
 
 fn whole_lines(pattern: &str) -> Regex {
@@ -96,13 +112,19 @@ fn whole_lines(pattern: &str) -> Regex {
 
 #[cfg(test)]
 mod tests {
+    use super::*;
+
+    fn summarize(output: &str) -> Option<RunnerSummary> {
+        parse(&results::quote::strip_ansi(output))
+    }
+
     /// Log lines that resemble those of each runner.
     const LOOKALIKES: &str = include_str!("outputs/lookalikes.txt");
 
     #[test]
     fn log_lines_are_not_summaries() {
         for line in LOOKALIKES.lines() {
-            assert_eq!(super::find_empty_test_run(&[line.to_owned()], &[]), None);
+            assert_eq!(summarize(line), None, "{line}");
         }
     }
 
@@ -170,12 +192,68 @@ mod tests {
             ),
             ("=== 2 skipped in 0.01s ===", "1 passed, 2 skipped in 0.01s"),
         ] {
-            let lines = [none, some].map(str::to_owned);
-            assert!(
-                super::find_empty_test_run(&lines[..1], &[LOOKALIKES.to_owned()]).is_some(),
-                "{none}"
-            );
-            assert_eq!(super::find_empty_test_run(&lines, &[]), None);
+            let passed = |output: String| summarize(&output).expect(none).passed;
+            assert_eq!(passed(format!("{none}\n{LOOKALIKES}")), Some(0), "{none}");
+            assert_ne!(passed(format!("{none}\n{some}")), Some(0), "{some}");
+        }
+    }
+
+    #[test]
+    fn recognizes_a_runner_that_has_not_finished() {
+        for (start, end) in [
+            ("=== RUN   TestA", "--- PASS: TestA (0.00s)\nPASS"),
+            (
+                "running 2 tests\ntest a ... log",
+                "test result: ok. 2 passed; 0 failed",
+            ),
+            ("TAP version 13\nok 1 - a", "1..1"),
+            ("=== test session starts ===", "1 passed in 0.01s"),
+            (
+                "Run options: --seed 1\n\n# Running:",
+                "1 runs, 1 assertions, 0 failures, 0 errors, 0 skips",
+            ),
+            (
+                "Loaded suite a\nStarted",
+                "1 tests, 1 assertions, 0 failures, 0 errors, 0 pendings, 0 omissions, 0 notes",
+            ),
+        ] {
+            let is_cut_short = |output: &str| summarize(output).expect(start).is_cut_short;
+            assert!(is_cut_short(start), "{start}");
+            assert!(!is_cut_short(&format!("{start}\n{end}")), "{end}");
+        }
+    }
+
+    #[test]
+    fn recognizes_failures_and_anonymous_skips() {
+        for (output, has_failures, has_skips) in [
+            (
+                "--- FAIL: TestA (0.00s)\nFAIL\nFAIL\tapp\t0.1s",
+                true,
+                false,
+            ),
+            ("--- FAIL: TestA (0.00s)\nFAIL\nPASS", false, false),
+            ("1..2\nok 1 a\nnot ok 2 b", true, false),
+            ("1..2\nok 1 a\nnot ok 2 b # TODO", false, false),
+            ("      Tests  1 failed | 1 passed (2)", true, false),
+            (
+                "Tests run: 2, Failures: 0, Errors: 1, Skipped: 0",
+                true,
+                false,
+            ),
+            ("2 examples, 1 failure", true, false),
+            ("2 examples, 0 failures, 1 pending", false, true),
+            ("1 passed, 1 skipped in 0.01s", false, true),
+            ("1 passed, 1 xfailed in 0.01s", false, false),
+            ("Ran 2 tests in 0.0s\n\nOK (skipped=1)", false, true),
+            (
+                "Ran 2 tests in 0.0s\n\nOK (expected failures=1)",
+                false,
+                false,
+            ),
+        ] {
+            let summary = summarize(output).expect(output);
+            assert_eq!(summary.has_failures, has_failures, "{output}");
+            assert_eq!(summary.has_anonymous_skips, has_skips, "{output}");
         }
     }
 }

@@ -2,17 +2,37 @@
 import sys
 
 # A test may replace these with mocks.
-from builtins import any, getattr, len, str, type
+from builtins import any, getattr, hasattr, len, str, type
+from os import getpid
 
 TEST = 106
 LIBRARIES = ("/lib/python", "/lib64/python", "-packages/", "<")
 
-# The tests of unittest that are in progress. A test may run others, whose results it expects.
+# The tests that are in progress. A test may run others, whose results it expects.
 running = []
+# The outermost runner, while it is in progress.
+runners = []
+# The places outside of a test's own file that have raised a skip which is not yet reported.
+skip_origins = []
 
 
-def report(status, name, location="", message=""):
-    request(TEST, "\n".join([status, name.partition("\n")[0][:200], location[:200], message[:300]]))
+def report(status, name="", location="", message=""):
+    fields = [str(getpid()), status, name.partition("\n")[0][:200], location[:200], message[:300]]
+    request(TEST, "\n".join(fields))
+
+
+def start_runner():
+    runners.append(None)
+    report("started")
+
+
+def finish_runner():
+    runners.clear()
+    report("finished")
+
+
+def report_skip(name):
+    report("skipped", name, skip_origins.pop(0) if skip_origins else "")
 
 
 def report_failure(name, error, traceback):
@@ -25,15 +45,61 @@ def report_failure(name, error, traceback):
     on_failure(f"{name} failed with", error, traceback)
 
 
+def is_own(frame):
+    path = frame.f_code.co_filename
+    return path != __file__ and not any(part in path for part in LIBRARIES)
+
+
+def format_location(frame, line):
+    return f"{frame.f_code.co_filename.rpartition('/')[2]}:{line}"
+
+
 def find_location(traceback):
     """Returns the innermost line of the program's own code."""
     location = ""
     while traceback:
-        path = traceback.tb_frame.f_code.co_filename
-        if not any(part in path for part in LIBRARIES):
-            location = f"{path.rpartition('/')[2]}:{traceback.tb_lineno}"
+        if is_own(traceback.tb_frame):
+            location = format_location(traceback.tb_frame, traceback.tb_lineno)
         traceback = traceback.tb_next
     return location
+
+
+def observe_skips(exception_class):
+    """Records the origin of each such exception that comes from another file than its test."""
+    original = exception_class.__init__
+
+    def observed(exception, *arguments, **options):
+        original(exception, *arguments, **options)
+        frames = []
+        frame = sys._getframe()
+        while frame:
+            if is_own(frame):
+                frames.append(frame)
+            frame = frame.f_back
+        if frames and frames[0].f_code.co_filename != frames[-1].f_code.co_filename:
+            skip_origins.append(format_location(frames[0], frames[0].f_lineno))
+
+    exception_class.__init__ = observed
+
+
+def observe_runner(runner_class, method):
+    """Reports the start and the end of a method that loads or runs tests, unless it exits."""
+    original = getattr(runner_class, method)
+
+    def observed(*arguments, **options):
+        is_outermost = not runners and not running
+        if not is_outermost:
+            return original(*arguments, **options)
+        start_runner()
+        try:
+            result = original(*arguments, **options)
+        except Exception:
+            finish_runner()
+            raise
+        finish_runner()
+        return result
+
+    setattr(runner_class, method, observed)
 
 
 def observe(result_class, method, listener):
@@ -66,7 +132,7 @@ UNITTEST_LISTENERS = {
     "stopTest": lambda name: None,
     "addSuccess": lambda name: report("passed", name),
     "addExpectedFailure": lambda name, info: report("passed", name),
-    "addSkip": lambda name, reason: report("skipped", name),
+    "addSkip": lambda name, reason: report_skip(name),
     "addUnexpectedSuccess": lambda name: report("failed", name, message="unexpected success"),
     "addFailure": on_unittest_error,
     "addError": on_unittest_error,
@@ -75,38 +141,81 @@ UNITTEST_LISTENERS = {
 
 
 class PytestPlugin:
+    is_over = False
+
+    def pytest_collectreport(self, report):
+        if report.skipped:
+            report_skip(report.nodeid)
+
     def pytest_runtest_logstart(self, nodeid):
+        running.append(None)
         report("running", nodeid)
 
     def pytest_runtest_logreport(self, report):
         on_pytest_report(report)
 
-    def pytest_exception_interact(self, node, call):
-        report_failure(node.nodeid, call.excinfo.value, call.excinfo.tb)
+    def pytest_runtest_logfinish(self):
+        del running[-1:]
+
+    def pytest_exception_interact(self, node, call, report):
+        # A module that raises unittest's SkipTest also gets here.
+        if report.failed:
+            report_failure(node.nodeid, call.excinfo.value, call.excinfo.tb)
+
+    def pytest_keyboard_interrupt(self):
+        # This includes `pytest.exit`, after which the remaining tests never run.
+        self.is_over = True
+
+    def pytest_sessionfinish(self):
+        if not self.is_over:
+            self.is_over = True
+            running.clear()
+            finish_runner()
+
+    # Some projects call `os._exit` in this hook, to end their threads.
+    pytest_sessionfinish.pytest_impl = {"tryfirst": True}
 
 
 def on_pytest_report(result):
-    if result.when == "call" or not result.passed:
+    if result.skipped and hasattr(result, "wasxfail") and not skip_origins:
+        report("passed", result.nodeid)
+    elif result.skipped:
+        report_skip(result.nodeid)
+    elif result.when == "call" or not result.passed:
         report(result.outcome, result.nodeid)
 
 
-def attach_to_pytest(config_module):
+def attach_to_pytest(config_module, outcomes):
     original = config_module.get_config
 
     def get_config(*arguments, **options):
-        # Any later configuration belongs to a nested run.
-        config_module.get_config = original
         config = original(*arguments, **options)
-        config.pluginmanager.register(PytestPlugin(), "splitbrain")
+        if not runners and not running:
+            plugin = PytestPlugin()
+            config.pluginmanager.register(plugin, "splitbrain")
+            # Flags such as `--version` start no session.
+            config.add_cleanup(plugin.pytest_sessionfinish)
+            start_runner()
         return config
 
     config_module.get_config = get_config
+    for name in ("Skipped", "XFailed"):
+        if hasattr(outcomes, name):
+            observe_skips(getattr(outcomes, name))
+
+
+def attach_to_unittest(unittest):
+    for method, listener in UNITTEST_LISTENERS.items():
+        observe(unittest.TestResult, method, listener)
+    observe_runner(unittest.TestLoader, "discover")
+    observe_runner(unittest.TestLoader, "loadTestsFromName")
+    observe_runner(unittest.TestSuite, "run")
+    observe_skips(unittest.SkipTest)
 
 
 def attach(module):
-    """Handles the import of a `module` that follows the one to be observed."""
-    if module == "unittest.case" and hasattr(sys.modules.get("unittest.result"), "TestResult"):
-        for method, listener in UNITTEST_LISTENERS.items():
-            observe(sys.modules["unittest.result"].TestResult, method, listener)
+    """Handles the import of a `module` that follows those to be observed."""
+    if module == "unittest.main" and hasattr(sys.modules.get("unittest"), "TestLoader"):
+        attach_to_unittest(sys.modules["unittest"])
     elif module == "_pytest.main" and hasattr(sys.modules.get("_pytest.config"), "get_config"):
-        attach_to_pytest(sys.modules["_pytest.config"])
+        attach_to_pytest(sys.modules["_pytest.config"], sys.modules.get("_pytest.outcomes"))

@@ -73,7 +73,7 @@ def on_thread_exception(failure):
 class RunnerDetector:
     @staticmethod
     def find_spec(name, path=None, target=None):
-        if name in ("unittest.case", "_pytest.main"):
+        if name in ("unittest.main", "_pytest.main"):
             load("runners")["attach"](name)
 
 
