@@ -7,6 +7,7 @@
 //! - [`real_time`]: runs real processes in real time, and proxies the TCP links between them.
 //! - `virtual_time`: runs real processes under a virtual clock.
 //! - `stop_handle`: stops a run early, on request or at a resource limit.
+//! - `work_dirs`: the working directories of the nodes.
 
 mod executor;
 pub mod in_process;
@@ -14,7 +15,8 @@ pub mod real_time;
 mod spec;
 mod stop_handle;
 pub(crate) mod virtual_time;
+mod work_dirs;
 
 pub(crate) use spec::{NodeReport, RunSpec};
 pub(crate) use stop_handle::StopHandle;
-pub(crate) use virtual_time::work_dirs::WorkDirs;
+pub(crate) use work_dirs::WorkDirs;

@@ -16,9 +16,8 @@ use workloads::scenario::{Layout, ipv6_address};
 
 use super::Probes;
 use super::wipe::InitialFiles;
-use super::work_dirs::WorkDirs;
 use crate::driver::executor::NodeBackend;
-use crate::driver::{NodeReport, RunSpec};
+use crate::driver::{NodeReport, RunSpec, WorkDirs};
 use crate::program::diagnose::stop_reason;
 use crate::program::sandbox_policy::{SandboxFactory, path_aliases};
 use crate::program::{Program, Settings};

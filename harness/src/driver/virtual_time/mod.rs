@@ -11,7 +11,6 @@ mod gdb;
 mod stacks;
 mod switches;
 mod wipe;
-pub(crate) mod work_dirs;
 
 use std::io;
 

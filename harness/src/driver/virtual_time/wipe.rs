@@ -10,7 +10,7 @@ use tempfile::TempDir;
 use vtime::HIDDEN_PREFIX;
 use workloads::fault::Fault;
 
-use super::work_dirs::WorkDirs;
+use crate::driver::WorkDirs;
 use crate::prepare::copy_tree;
 
 /// Copies of the files that nodes had before their first start, such as their configuration.
