@@ -1,33 +1,39 @@
-//! Working directories for nodes in virtual time. They are in `/tmp`, because the run directory may
-//! be on a network file system, or have a path that is too long for a Unix socket.
+//! Working directories for nodes. They are in `/tmp`, because the run directory may be on a network
+//! file system, or have a path that is too long for a Unix socket. A run that is killed therefore
+//! leaves none of their files in the user's project.
 //!
-//! The paths are `/tmp/splitbrain-USER/SLOT/NODE`, and each run locks its own slot. During the run,
-//! the run directory holds symlinks to them. Afterwards they are moved there.
+//! The paths are `/tmp/splitbrain-USER/SLOT/NODE`, and each run locks its own slot.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
-use std::os::unix::fs::{PermissionsExt, symlink};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use engine::plan::Plan;
-use results::run_dir::{PROGRAMS_DIR, REMOVED_FILE, make_writable, remove_tree, trim_to_size};
+use results::run_dir::{
+    PROGRAMS_DIR, REMOVED_FILE, remove_tree, retain_files, save_files, trim_to_size,
+};
 use sandbox::lookup;
+use vtime::HIDDEN_PREFIX;
 
+use crate::prepare::scenario::StagedFiles;
 use crate::program::Settings;
 use crate::program::sandbox_policy::{Trust, create_private_dir, discard_large_dir, work_root};
 
 /// Number of slots, which limits the concurrent runs of one user.
 const SLOT_COUNT: u32 = 100;
-/// The maximum size of the nodes' files that a run keeps. A replay recreates the others.
+/// The maximum size of the nodes' files that a run keeps, if a replay can recreate the others.
 const MAX_KEPT_BYTES: u64 = 4 << 20;
 
-/// The nodes' working directories for one run, in a locked slot.
+/// The nodes' working directories for one run, in a locked slot. Dropping it deletes them.
 pub(crate) struct WorkDirs {
     slot: Slot,
     trust: Trust,
-    /// The directory of each host. The hosts that work in the copy of the project have equal
-    /// entries.
-    hosts: Vec<HostDir>,
+    /// The directory of each host. The hosts that work in the copy of the project share one.
+    hosts: Vec<PathBuf>,
+    /// The path in the run directory for each of them.
+    final_dirs: BTreeMap<PathBuf, PathBuf>,
 }
 
 /// A directory that no other run uses while this value exists.
@@ -37,16 +43,9 @@ struct Slot {
     _lock: File,
 }
 
-/// A host's working directory and its final path in the run directory.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct HostDir {
-    work_dir: PathBuf,
-    final_dir: PathBuf,
-}
-
 impl WorkDirs {
-    /// Locks a free slot, creates an empty directory for each host, and links it from `nodes_dir`.
-    /// The directory for the copy of the project is linked next to `nodes_dir`.
+    /// Locks a free slot, and creates an empty directory for each host. Their files will be saved
+    /// in `nodes_dir`, and those of the project's copy next to it.
     pub(crate) fn acquire(nodes_dir: &Path, plan: &Plan, settings: &Settings) -> io::Result<Self> {
         let slot = lock_user_slot(settings)?;
 
@@ -59,7 +58,6 @@ impl WorkDirs {
             }
         }
 
-        fs::create_dir_all(nodes_dir)?;
         Self::create_in(slot, settings.trust, final_dirs)
     }
 
@@ -76,22 +74,22 @@ impl WorkDirs {
 
     /// Creates a directory in `slot` for each of `final_dirs`, with the same name.
     fn create_in(slot: Slot, trust: Trust, final_dirs: Vec<PathBuf>) -> io::Result<Self> {
-        let mut hosts = Vec::new();
+        let mut dirs = Self {
+            slot,
+            trust,
+            hosts: Vec::new(),
+            final_dirs: BTreeMap::new(),
+        };
         for final_dir in final_dirs {
             let name = final_dir.file_name().expect("a directory has a name");
-            let work_dir = slot.path.join(name);
-            if !lookup::exists(&work_dir) {
-                fs::create_dir_all(&work_dir)?;
-                // Programs must not see the umask.
-                fs::set_permissions(&work_dir, fs::Permissions::from_mode(0o755))?;
-                symlink(&work_dir, &final_dir)?;
-            }
-            hosts.push(HostDir {
-                work_dir,
-                final_dir,
-            });
+            let work_dir = dirs.root().join(name);
+            fs::create_dir_all(&work_dir)?;
+            // Programs must not see the umask.
+            fs::set_permissions(&work_dir, fs::Permissions::from_mode(0o755))?;
+            dirs.hosts.push(work_dir.clone());
+            dirs.final_dirs.insert(work_dir, final_dir);
         }
-        Ok(Self { slot, trust, hosts })
+        Ok(dirs)
     }
 
     /// Returns the parent of the working directories.
@@ -104,48 +102,52 @@ impl WorkDirs {
         self.slot.number
     }
 
-    /// Deletes the largest files down to [`MAX_KEPT_BYTES`], and lists them in `run_dir`.
-    pub(crate) fn trim(&self, run_dir: &Path) {
-        trim_to_size(self.root(), &[], MAX_KEPT_BYTES);
-        // The list is missing if nothing was deleted.
-        let _ = fs::copy(self.root().join(REMOVED_FILE), run_dir.join(REMOVED_FILE));
-    }
-
     /// Returns a host's working directory.
     pub(crate) fn directory(&self, host: usize) -> &Path {
-        &self.hosts[host].work_dir
+        &self.hosts[host]
     }
 
-    /// Moves the working directories into the run directory and releases the slot.
+    /// Saves the regular files that differ from `staged` in the run directory, and releases the
+    /// slot. With a `list_dir`, it keeps only [`MAX_KEPT_BYTES`], and lists the other files there.
     ///
     /// # Errors
     ///
-    /// Returns the first error from moving a directory or removing the slot. The other directories
-    /// are still moved.
-    pub(crate) fn persist(mut self) -> io::Result<()> {
-        self.move_to_run_dir()
-    }
-
-    fn move_to_run_dir(&mut self) -> io::Result<()> {
-        let mut hosts = std::mem::take(&mut self.hosts);
-        hosts.sort_unstable();
-        hosts.dedup();
-
-        let mut first_error = Ok(());
-        for host in hosts {
-            let result = move_dir(&host.work_dir, &host.final_dir, self.trust);
-            first_error = first_error.and(result);
+    /// Returns the first error from saving a directory. The others are still saved.
+    pub(crate) fn save(self, staged: &StagedFiles, list_dir: Option<&Path>) -> io::Result<()> {
+        retain_files(self.root(), &|path| self.is_output(path, staged))?;
+        if let Some(dir) = list_dir {
+            trim_to_size(self.root(), &[], MAX_KEPT_BYTES);
+            // The list is missing if nothing was deleted.
+            let _ = fs::copy(self.root().join(REMOVED_FILE), dir.join(REMOVED_FILE));
         }
 
-        let removal = remove_tree(self.root());
-        first_error.and(removal)
+        let mut first_error = Ok(());
+        for (work_dir, final_dir) in &self.final_dirs {
+            // The files of a cluster are evidence for its checks.
+            if !final_dir.ends_with(PROGRAMS_DIR) {
+                discard_large_dir(work_dir, self.trust);
+            }
+            if lookup::exists(work_dir) {
+                first_error = first_error.and(save_files(work_dir, final_dir));
+            }
+        }
+        first_error
+    }
+
+    /// Returns whether a program has written `path`, or may have written below it.
+    fn is_output(&self, path: &Path, staged: &StagedFiles) -> bool {
+        if path.parent() == Some(self.root()) {
+            return self.final_dirs.contains_key(path);
+        }
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        !name.starts_with(HIDDEN_PREFIX) && !staged.is_unchanged(path)
     }
 }
 
 impl Drop for WorkDirs {
     fn drop(&mut self) {
         // Errors are ignored, because the next run in this slot removes any leftovers.
-        let _ignored = self.move_to_run_dir();
+        let _ = remove_tree(self.root());
     }
 }
 
@@ -178,53 +180,6 @@ fn lock_free_slot(root: &Path) -> io::Result<Slot> {
     )))
 }
 
-/// Replaces the symlink `to` with the directory `from`.
-fn move_dir(from: &Path, to: &Path, trust: Trust) -> io::Result<()> {
-    fs::remove_file(to)?;
-    // In a large cluster, trimming removes whole directories.
-    if !lookup::exists(from) {
-        return Ok(());
-    }
-
-    // The programs of a cluster are evidence for its checks, and are usually larger than the limit.
-    if !to.ends_with(PROGRAMS_DIR) && discard_large_dir(from, trust) {
-        return Ok(());
-    }
-    make_writable(from);
-    // `rename` fails across file systems, so fall back to copying.
-    fs::rename(from, to).or_else(|_| copy_tree(from, to))
-}
-
-/// Copies files, directories and symlinks recursively. Continues after errors, and returns the
-/// first one.
-fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
-    let mut first_error = Ok(());
-    let mut stack = vec![(from.to_owned(), to.to_owned())];
-    while let Some((from, to)) = stack.pop() {
-        let result = copy_entry(&from, &to, &mut stack);
-        first_error = first_error.and(result);
-    }
-    first_error
-}
-
-/// Copies a file or symlink. For a directory, creates it and pushes its entries onto `stack`.
-fn copy_entry(from: &Path, to: &Path, stack: &mut Vec<(PathBuf, PathBuf)>) -> io::Result<()> {
-    let kind = fs::symlink_metadata(from)?.file_type();
-    if kind.is_dir() {
-        make_writable(from);
-        fs::create_dir_all(to)?;
-        for entry in fs::read_dir(from)? {
-            let name = entry?.file_name();
-            stack.push((from.join(&name), to.join(&name)));
-        }
-    } else if kind.is_symlink() {
-        symlink(fs::read_link(from)?, to)?;
-    } else if kind.is_file() {
-        fs::copy(from, to)?;
-    }
-    Ok(())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -247,23 +202,23 @@ mod tests {
         let second = acquire("b");
         assert_eq!(first.directory(1), temp.path().join("00/n1"));
         assert_eq!(second.directory(1), temp.path().join("01/n1"));
-        first.persist().expect("the directories can be moved");
+        drop(first);
         assert_eq!(acquire("c").directory(0), temp.path().join("00/n0"));
     }
 
     #[test]
-    fn node_files_are_readable_during_and_after_run() {
+    fn run_directory_gets_files_only_at_the_end() {
         let temp = tempfile::tempdir().expect("a directory");
         let run = temp.path().join("run");
         let work_dirs = acquire_in(temp.path(), &run).expect("a slot is free");
         fs::write(work_dirs.directory(0).join("log"), "text").expect("written");
-        let read = || fs::read_to_string(run.join("n0/log")).expect("readable");
-        assert_eq!(read(), "text");
+        assert_eq!(run.read_dir().expect("readable").count(), 0);
 
-        work_dirs.persist().expect("the directories can be moved");
-        assert_eq!(read(), "text");
-        let metadata = fs::symlink_metadata(run.join("n0")).expect("the directory exists");
-        assert!(!metadata.is_symlink());
+        work_dirs
+            .save(&StagedFiles::default(), None)
+            .expect("the files can be saved");
+        let text = fs::read_to_string(run.join("n0/log.saved")).expect("readable");
+        assert_eq!(text, "text");
         assert!(!temp.path().join("00").exists());
     }
 
@@ -275,40 +230,5 @@ mod tests {
         let work_dirs = acquire_in(temp.path(), &run).expect("a slot is free");
         let entries = fs::read_dir(work_dirs.directory(0)).expect("readable");
         assert_eq!(entries.count(), 0);
-    }
-
-    #[test]
-    fn copy_tree_keeps_symlinks_and_skips_fifos() {
-        let temp = tempfile::tempdir().expect("a directory");
-        let from = temp.path().join("from");
-        let to = temp.path().join("to");
-        fs::create_dir_all(from.join("a/b")).expect("made");
-        fs::write(from.join("a/b/file"), "text").expect("written");
-        symlink("/dev/zero", from.join("endless")).expect("a link");
-        nix::unistd::mkfifo(&from.join("pipe"), nix::sys::stat::Mode::S_IRWXU).expect("a pipe");
-        fs::set_permissions(from.join("a"), fs::Permissions::from_mode(0o500)).expect("read-only");
-        copy_tree(&from, &to).expect("copied");
-        assert_eq!(
-            fs::read_to_string(to.join("a/b/file")).expect("the file was copied"),
-            "text"
-        );
-        assert!(fs::read_link(to.join("endless")).is_ok());
-        assert!(!to.join("pipe").exists());
-    }
-
-    #[test]
-    fn copy_tree_continues_after_error() {
-        let temp = tempfile::tempdir().expect("a directory");
-        let from = temp.path().join("from");
-        let to = temp.path().join("to");
-        fs::create_dir(&from).expect("a directory");
-        for n in 0..10 {
-            fs::write(from.join(format!("{n}-good")), "text").expect("written");
-            fs::write(from.join(format!("{n}-blocked")), "text").expect("written");
-            fs::create_dir_all(to.join(format!("{n}-blocked"))).expect("a directory");
-        }
-
-        copy_tree(&from, &to).expect_err("a file cannot replace a directory");
-        assert!((0..10).all(|n| to.join(format!("{n}-good")).is_file()));
     }
 }

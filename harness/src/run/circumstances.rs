@@ -41,7 +41,7 @@ impl EndedRun<'_> {
             cut_short: self.outcome.report.was_cut_short,
             ..Circumstances::default()
         };
-        if let Host::Virtual(world, _) = self.host {
+        if let Some(world) = self.host.world() {
             let describe = |impact| describe_diagnostics(world, self.spec.plan, impact);
             circumstances.refusals = describe(Impact::Refusal);
             circumstances.blind_spots = describe(Impact::BlindSpot);
@@ -91,9 +91,7 @@ impl EndedRun<'_> {
 
     /// Says how much virtual time the busiest program was charged, which can explain a timeout.
     fn charge_hint(&self) -> Option<String> {
-        let Host::Virtual(world, _) = self.host else {
-            return None;
-        };
+        let world = self.host.world()?;
         let ids = &self.spec.plan.layout.ids;
         let busiest = (0..ids.len()).max_by_key(|&node| world.charged_ns(node))?;
         let charged_ns = world.charged_ns(busiest);
@@ -117,9 +115,9 @@ impl EndedRun<'_> {
     }
 
     fn denials(&self) -> Vec<Denial> {
-        match self.host {
-            Host::Virtual(world, _) => denials::find(world, self.spec),
-            Host::Real(..) => Vec::new(),
+        match self.host.world() {
+            Some(world) => denials::find(world, self.spec),
+            None => Vec::new(),
         }
     }
 
@@ -140,7 +138,7 @@ impl EndedRun<'_> {
 
     /// Returns the fault of the machine that may have made the run fail, if there is one.
     fn find_fault(&self) -> Option<StopReason> {
-        let work_dir = self.host.work_dir(0).unwrap_or(self.spec.nodes_dir);
+        let work_dir = self.host.work_dir(0);
         if let Some(full_disk) = stop_reason::detect_full_disk(work_dir) {
             return Some(full_disk);
         }
@@ -202,6 +200,6 @@ impl EndedRun<'_> {
     }
 
     fn is_traced(&self) -> bool {
-        matches!(self.host, Host::Virtual(..))
+        self.host.world().is_some()
     }
 }

@@ -2,13 +2,13 @@
 
 use engine::plan::Plan;
 use results::document::EnvironmentDocument;
-use results::run_dir::{NODES_DIR, RunDirError, SCENARIO_FILE, WORKLOAD_FILE};
-use results::{RunDir, VerdictDocument};
+use results::run_dir::{RunDirError, SCENARIO_FILE, WORKLOAD_FILE};
+use results::RunDir;
+use vtime::World;
 use workloads::Scenario;
 
 use super::clock::SelectedClock;
-use super::host::Host;
-use super::{RunLocation, auth_tag, document, environment, plan_file};
+use super::{RunLocation, auth_tag, environment, plan_file};
 use crate::driver::RunSpec;
 use crate::program::{Program, Settings};
 
@@ -66,9 +66,7 @@ pub(super) fn create_run_dir(
         SelectedClock::Virtual(_) => {
             environment::capture_virtual_time(program, plan.visible_cpus(), settings)
         }
-        SelectedClock::Real(_) => {
-            environment::capture_real_time(program, &directory.path().join(NODES_DIR), settings)
-        }
+        SelectedClock::Real(_) => environment::capture_real_time(program, settings),
     };
     document.parent_dir = directory.parent_dir();
 
@@ -80,35 +78,16 @@ pub(super) fn create_run_dir(
     Ok((directory, Some(environment)))
 }
 
-/// Adds the files that the programs have read to the environment, and moves the nodes' files to the
-/// run directory. The verdict is already written, so a failure is only a warning.
-pub(super) fn complete_run_dir(
+/// Adds the files that the programs have read to the environment.
+pub(super) fn complete_environment(
     directory: &RunDir,
-    verdict: &mut VerdictDocument,
-    environment: Option<RunEnvironment>,
-    host: Host,
+    mut environment: RunEnvironment,
+    world: &World,
     spec: &RunSpec<'_>,
     program: &Program,
-) {
-    let mut warnings = Vec::new();
-    if let Host::Virtual(world, _) = &host
-        && let Some(mut environment) = environment
-    {
-        environment.document.aliases = world.aliases().real_paths();
-        let cluster_dir = program.cluster_dir.as_deref();
-        environment::add_opened_files(&mut environment.document, world, spec, cluster_dir);
-        if let Err(error) = environment.save(directory, spec.settings) {
-            warnings.push(error.to_string());
-        }
-    }
-
-    if let Err(error) = host.close() {
-        warnings.push(format!(
-            "some node files could not be moved to the run directory: {error}"
-        ));
-    }
-    if !warnings.is_empty() {
-        verdict.warnings.append(&mut warnings);
-        document::save_verdict(verdict, directory);
-    }
+) -> Result<(), RunDirError> {
+    environment.document.aliases = world.aliases().real_paths();
+    let cluster_dir = program.cluster_dir.as_deref();
+    environment::add_opened_files(&mut environment.document, world, spec, cluster_dir);
+    environment.save(directory, spec.settings)
 }

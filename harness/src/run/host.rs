@@ -16,20 +16,25 @@ use super::BoxFuture;
 use super::clock::{Reproducibility, SelectedClock};
 use crate::driver::real_time::Proxy;
 use crate::driver::{NodeReport, RunSpec, StopHandle, WorkDirs, real_time, virtual_time};
-use crate::prepare::scenario::Machine;
+use crate::prepare::scenario::{Machine, StagedFiles};
 use crate::program::Settings;
 use crate::supervisor::kill_strays;
 
 /// The machine that the programs of a run see.
-pub(super) enum Host {
-    /// Virtual time, with working directories whose paths are the same in every run.
-    Virtual(Box<World>, WorkDirs),
+pub(super) struct Host {
+    clock: HostClock,
+    work_dirs: WorkDirs,
+}
+
+/// The clock of a [`Host`], with the resources that only it needs.
+enum HostClock {
+    Virtual(Box<World>),
     /// Real time, with the reason why virtual time is not used. `drive` takes the proxy.
     Real(String, Option<Box<Proxy>>),
 }
 
 impl Host {
-    /// Creates the working directories, or reserves the ports, of a run.
+    /// Creates the working directories of a run. In real time, also reserves its ports.
     pub(super) async fn open(
         clock: SelectedClock,
         plan: &Plan,
@@ -37,15 +42,22 @@ impl Host {
         settings: &Settings,
     ) -> io::Result<Self> {
         std::fs::create_dir_all(nodes_dir)?;
-        match clock {
-            SelectedClock::Virtual(world) => {
-                let work_dirs = WorkDirs::acquire(nodes_dir, plan, settings)?;
-                Ok(Self::Virtual(world, work_dirs))
-            }
+        let work_dirs = WorkDirs::acquire(nodes_dir, plan, settings)?;
+        let clock = match clock {
+            SelectedClock::Virtual(world) => HostClock::Virtual(world),
             SelectedClock::Real(reason) => {
                 let proxy = Proxy::open(&plan.layout).await?;
-                Ok(Self::Real(reason, Some(Box::new(proxy))))
+                HostClock::Real(reason, Some(Box::new(proxy)))
             }
+        };
+        Ok(Self { clock, work_dirs })
+    }
+
+    /// Returns the traced programs, unless they run in real time.
+    pub(super) fn world(&self) -> Option<&World> {
+        match &self.clock {
+            HostClock::Virtual(world) => Some(world),
+            HostClock::Real(..) => None,
         }
     }
 
@@ -58,13 +70,14 @@ impl Host {
         probes: &'a mut virtual_time::Probes,
     ) -> BoxFuture<'a, io::Result<(Vec<NodeReport>, EngineOutcome)>> {
         Box::pin(async move {
-            let result = match self {
-                Self::Virtual(world, work_dirs) => {
+            let work_dirs = &self.work_dirs;
+            let result = match &mut self.clock {
+                HostClock::Virtual(world) => {
                     virtual_time::run(spec, world, work_dirs, sink, &mut stop, probes).await
                 }
-                Self::Real(_, proxy) => {
+                HostClock::Real(_, proxy) => {
                     let proxy = proxy.take().expect("a host executes one run");
-                    let result = real_time::run(spec, *proxy, sink, &mut stop).await;
+                    let result = real_time::run(spec, *proxy, work_dirs.root(), sink, &mut stop).await;
                     kill_strays(spec.settings);
                     result
                 }
@@ -80,46 +93,35 @@ impl Host {
 
     /// Returns the determinism level of the finished run.
     pub(super) fn reproducibility(&self, plan: &Plan) -> Reproducibility {
-        match self {
-            Self::Virtual(world, _) => Reproducibility::for_virtual_time(world, plan),
-            Self::Real(reason, _) => Reproducibility::for_real_time(reason.clone(), plan),
+        match &self.clock {
+            HostClock::Virtual(world) => Reproducibility::for_virtual_time(world, plan),
+            HostClock::Real(reason, _) => Reproducibility::for_real_time(reason.clone(), plan),
         }
     }
 
-    /// Deletes the nodes' large files if a replay can recreate them.
-    pub(super) fn trim_files(&self, run_dir: &Path) {
-        if let Self::Virtual(_, work_dirs) = self {
-            work_dirs.trim(run_dir);
-        }
-    }
-
-    /// Moves the nodes' files to the run directory.
-    pub(super) fn close(self) -> io::Result<()> {
-        match self {
-            Self::Virtual(_, work_dirs) => work_dirs.persist(),
-            Self::Real(..) => Ok(()),
-        }
+    /// Saves the files that the programs have changed in the run directory. Given that directory
+    /// in `abridged`, it leaves out the large ones if a replay can recreate them.
+    pub(super) fn close(self, staged: &StagedFiles, abridged: Option<&Path>) -> io::Result<()> {
+        let list_dir = abridged.filter(|_| self.world().is_some());
+        self.work_dirs.save(staged, list_dir)
     }
 }
 
 impl Machine for Host {
-    fn work_dir(&self, host: usize) -> Option<&Path> {
-        match self {
-            Self::Virtual(_, work_dirs) => Some(work_dirs.directory(host)),
-            Self::Real(..) => None,
-        }
+    fn work_dir(&self, host: usize) -> &Path {
+        self.work_dirs.directory(host)
     }
 
     fn ports(&self, layout: &Layout, node: usize) -> Vec<u16> {
-        match self {
-            Self::Real(_, Some(proxy)) => proxy.ports(node),
+        match &self.clock {
+            HostClock::Real(_, Some(proxy)) => proxy.ports(node),
             _ => layout.processes[node].ports.clone(),
         }
     }
 
     fn address(&self, layout: &Layout, node: usize, peer: usize) -> SocketAddr {
-        match self {
-            Self::Real(_, Some(proxy)) => proxy.address(node, peer),
+        match &self.clock {
+            HostClock::Real(_, Some(proxy)) => proxy.address(node, peer),
             _ => {
                 let port = layout.processes[peer].ports.first().copied().unwrap_or(0);
                 SocketAddr::from((layout.ipv4_address(peer), port))

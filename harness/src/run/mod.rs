@@ -59,7 +59,7 @@ use workloads::{Event, LoadError, RunOptions, resolve_scenario, resolve_workload
 
 use crate::driver::virtual_time::Probes;
 use crate::driver::{RunSpec, StopHandle, in_process};
-use crate::prepare::scenario::{InstallError, LargeInputs, NOMINAL_DURATION_S, Preparation};
+use crate::prepare::scenario::{InstallError, StagedFiles, NOMINAL_DURATION_S, Preparation};
 use crate::program::{Program, Settings, program_argv};
 use crate::supervisor::cancellation::Cancellation;
 use crate::supervisor::{ClockMode, NodeLimits};
@@ -118,7 +118,7 @@ pub enum RunLocation {
     UnderRoot(PathBuf),
     /// Exactly this path.
     Exact(PathBuf),
-    /// Exactly this path, with all of the nodes' files. Other runs keep only the small ones.
+    /// Exactly this path, with all files that the nodes have changed. Other runs keep only the small ones.
     Unabridged(PathBuf),
 }
 
@@ -283,9 +283,9 @@ async fn execute(
         setup: Setup::Ready,
     };
 
-    let inputs = match builds.scenario {
+    let staged = match builds.scenario {
         Some(build) => install(build, &mut spec, &host)?,
-        None => Default::default(),
+        None => StagedFiles::default(),
     };
 
     let mut sink = |event: &Event| {
@@ -322,12 +322,23 @@ async fn execute(
 
     let mut verdict =
         document::write_verdict(plan, scenario, &directory, program, result, settings);
-    if !matches!(location, RunLocation::Unabridged(_)) {
-        inputs.remove_unchanged();
-        host.trim_files(directory.path());
-    }
 
-    files::complete_run_dir(&directory, &mut verdict, environment, host, &spec, program);
+    // The verdict is already written, so these failures are only warnings.
+    let warning_count = verdict.warnings.len();
+    if let Some(world) = host.world()
+        && let Some(environment) = environment
+        && let Err(error) = files::complete_environment(&directory, environment, world, &spec, program)
+    {
+        verdict.warnings.push(error.to_string());
+    }
+    let is_abridged = !matches!(location, RunLocation::Unabridged(_));
+    if let Err(error) = host.close(&staged, is_abridged.then_some(directory.path())) {
+        let warning = format!("some files of the nodes could not be saved: {error}");
+        verdict.warnings.push(warning);
+    }
+    if verdict.warnings.len() > warning_count {
+        document::save_verdict(&mut verdict, &directory);
+    }
     Ok((verdict, milestones))
 }
 
@@ -336,7 +347,7 @@ fn install(
     build: Preparation<'_>,
     spec: &mut RunSpec<'_>,
     host: &Host,
-) -> Result<LargeInputs, InstallError> {
+) -> Result<StagedFiles, InstallError> {
     let installation = build.install(host, spec.nodes_dir)?;
     if spec.plan.layout.has_network {
         spec.programs = installation.programs;
@@ -344,7 +355,7 @@ fn install(
     spec.host_dirs = installation.host_dirs;
     spec.upgrades = installation.upgrades;
     spec.setup = installation.setup;
-    Ok(installation.inputs)
+    Ok(installation.staged)
 }
 
 /// The reason why a run cannot be simulated in this process.

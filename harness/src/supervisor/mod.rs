@@ -38,7 +38,7 @@ use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::task::JoinHandle;
 
 use crate::os;
-use crate::program::sandbox_policy::{SandboxFactory, discard_large_dir};
+use crate::program::sandbox_policy::SandboxFactory;
 use crate::program::{Program, Settings};
 pub use clock_mode::ClockMode;
 use event::EventSender;
@@ -67,7 +67,7 @@ struct SharedState {
     settings: Settings,
     /// The program and the sandbox of each node.
     sandboxes: Vec<Arc<SandboxFactory>>,
-    nodes_dir: PathBuf,
+    homes_dir: PathBuf,
     limits: NodeLimits,
     /// A prefix for process markers that is unique among all running supervisors on this host.
     token: String,
@@ -93,12 +93,13 @@ impl Supervisor {
     /// Creates a supervisor without starting any process. Each node runs the program with its
     /// index.
     ///
-    /// Creates the log `nodes_dir/ID.stderr.log` for each node, and the directory `nodes_dir/ID/`
+    /// Creates the log `nodes_dir/ID.stderr.log` for each node, and the directory `homes_dir/ID/`
     /// unless the program has its own working directory. Paths in `programs` are relative to the
     /// current directory. Fails if a directory or log cannot be created.
     pub fn new(
         programs: &[Program],
         nodes_dir: &Path,
+        homes_dir: &Path,
         node_ids: &[String],
         limits: NodeLimits,
         events: mpsc::Sender<NodeEvent>,
@@ -109,13 +110,14 @@ impl Supervisor {
         let _refused = os::set_child_subreaper();
         let cwd = std::env::current_dir()?;
         let nodes_dir = cwd.join(nodes_dir);
+        let homes_dir = cwd.join(homes_dir);
 
         debug_assert_eq!(programs.len(), node_ids.len());
         let mut nodes = Vec::new();
         let mut handles = Vec::new();
         for (id, program) in node_ids.iter().zip(programs) {
             if program.dir.is_none() {
-                std::fs::create_dir_all(nodes_dir.join(id))?;
+                std::fs::create_dir_all(homes_dir.join(id))?;
             }
             nodes.push(NodeFiles::create(&nodes_dir, id, &limits)?);
             handles.push(NodeHandle {
@@ -136,7 +138,7 @@ impl Supervisor {
             shared: Arc::new(SharedState {
                 settings: settings.clone(),
                 sandboxes,
-                nodes_dir,
+                homes_dir,
                 limits,
                 token: unique_token(),
                 nodes,
@@ -310,8 +312,6 @@ impl Drop for Supervisor {
             {
                 // The program works elsewhere, so `home` holds only temporary files.
                 let _ = results::run_dir::remove_tree(&home);
-            } else {
-                discard_large_dir(&home, self.shared.settings.trust);
             }
         }
     }
@@ -332,7 +332,7 @@ impl SharedState {
 
     /// Returns the node's private directory.
     fn home_dir(&self, node: usize) -> PathBuf {
-        self.nodes_dir.join(&self.nodes[node].id)
+        self.homes_dir.join(&self.nodes[node].id)
     }
 
     /// Returns the value of the environment variable that marks the node's processes.

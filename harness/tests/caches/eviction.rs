@@ -62,12 +62,13 @@ fn command_trims_a_full_cache() {
 
 #[test]
 fn prune_keeps_the_build_of_a_running_command() {
-    let env = require!(set_up("touch started; sleep 600"));
+    let env = require!(set_up("echo started; sleep 600"));
     let start =
         format!("{PROJECT}echo > data; exec splitbrain test s.toml --time real --out ../out");
     let mut run = env.command(&start).spawn().unwrap();
     wait_until("the test has started", || {
-        env.file_path("out/programs/started").exists()
+        let log = env.file_path("out/nodes/job.stdout.log");
+        log.metadata().is_ok_and(|log| log.len() > 0)
     });
 
     let prune = format!("{PROJECT}splitbrain prune --max-size 0 >&2; copies");

@@ -33,8 +33,11 @@ fn low_fd_limit_does_not_fail_program() {
 #[test]
 fn full_disk_gives_unknown_verdict() {
     let env = require!(TestEnv::new());
-    let mount = "mkdir -p small && mount -t tmpfs -o size=1m none small";
-    let probe = env.run_shell(&format!("unshare -rm sh -c '{mount}'"));
+    // Only this mount namespace sees the small disk under the nodes' working directories.
+    let mount = "dir=/tmp/splitbrain-$(id -u); mkdir -p -m 700 $dir \
+                 && mount -t tmpfs -o size=1m,mode=700 none $dir";
+    let unshare = "unshare --map-current-user --keep-caps --mount sh -c";
+    let probe = env.run_shell(&format!("{unshare} '{mount}'"));
     require!(Skip::unless(
         probe.is_success(),
         "it needs to mount a file system"
@@ -43,11 +46,10 @@ fn full_disk_gives_unknown_verdict() {
         "node.sh",
         "#!/bin/sh\nhead -c 2000000 /dev/zero >data && exec splitbrain node echo",
     );
-    let test =
-        format!("splitbrain {ECHO_ARGS} --format json --time real --out small/run --bin ./node.sh");
+    let test = format!("splitbrain {ECHO_ARGS} --format json --time real --bin ./node.sh");
 
     let run = env
-        .run_shell(&format!("unshare -rm sh -c '{mount} && {test}'"))
+        .run_shell(&format!("{unshare} '{mount} && {test}'"))
         .json();
 
     assert_eq!(run["verdict"], "unknown", "{run}");

@@ -355,7 +355,7 @@ fn node_has_files_a_cached_preparation_and_several_processes() {
 
         [[process]]
         name = 'side'
-        command = ['sh', '-c', 'cat id >> starts; exec sleep 99']
+        command = ['sh', '-c', 'cat id >> starts; cp stamp seen; exec sleep 99']
 
         [[fault]]
         kind = 'kill'
@@ -377,12 +377,12 @@ fn node_has_files_a_cached_preparation_and_several_processes() {
 
     let read = |name: &str| starter.env.stdout(&format!("cat run/nodes/n0/{name}"));
     assert_eq!(read("starts"), "n0 1".repeat(3));
-    let stamp = read("stamp");
+    let stamp = read("seen");
     assert!(!stamp.is_empty());
 
     starter.run("");
 
-    assert_eq!(read("stamp"), stamp);
+    assert_eq!(read("seen"), stamp);
 }
 
 #[test]

@@ -46,9 +46,6 @@ pub struct EnvironmentDocument {
     pub aliases: BTreeMap<String, String>,
     /// The environment variables that were passed to every node.
     pub variables: BTreeMap<String, String>,
-    /// The location of the nodes' working directories. Absent in virtual time, where it is fixed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub nodes_dir: Option<String>,
     /// A keyed hash of this document and the plan. `replay` uses it to recognize unchanged
     /// runs that the current user recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]

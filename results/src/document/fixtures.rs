@@ -372,6 +372,5 @@ pub(crate) fn environment() -> EnvironmentDocument {
         variables: [("PATH", "/usr/bin:/bin"), ("LANG", "C.UTF-8")]
             .map(|(name, value)| (name.to_owned(), value.to_owned()))
             .into(),
-        nodes_dir: None,
     }
 }

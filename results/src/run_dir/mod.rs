@@ -20,6 +20,7 @@ mod link;
 mod lock;
 mod lookup;
 mod node_log;
+mod outputs;
 mod remove;
 mod stored;
 mod traffic;
@@ -51,6 +52,7 @@ pub use lock::DirLock;
 pub use lookup::EvidenceQuery;
 pub use node_log::OutputLine;
 pub(crate) use node_log::{MAX_TOTAL_LOG_BYTES, read_output, read_timestamped_log};
+pub use outputs::{SAVED_SUFFIX, retain_files, save_files};
 pub use remove::{make_writable, remove_tree};
 pub(crate) use stored::locate_grade;
 pub use stored::{START_DIR, read_verdict, replay_command, write_verdict};
@@ -76,13 +78,13 @@ pub const REPORT_FILE: &str = "report.html";
 pub const SHRINK_FILE: &str = "shrink.json";
 /// File name of the result of `splitbrain blame`.
 pub const BLAME_FILE: &str = "blame.json";
-/// Name of the directory that holds the nodes' working directories and stderr logs.
+/// Name of the directory that holds the nodes' logs, and the files that they have changed.
 pub const NODES_DIR: &str = "nodes";
 /// File name of the copy of the scenario, in a cluster run.
 pub const SCENARIO_FILE: &str = "scenario.toml";
 /// File name of the copy of a custom workload. Runs of built-in workloads do not have one.
 pub const WORKLOAD_FILE: &str = "workload.toml";
-/// Name of the directory that holds copies of the programs, in a cluster run.
+/// Name of the directory that holds a copy of the project. A run keeps only the changed files.
 pub const PROGRAMS_DIR: &str = "programs";
 
 /// A handle to the directory that stores the files of one run.

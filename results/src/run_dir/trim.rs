@@ -9,7 +9,7 @@ use super::usage::{BLOCK_BYTES, MIN_ENTRY_BYTES};
 use super::{REMOVED_FILE, remove_tree};
 
 /// The depth below which nothing is kept.
-const MAX_DEPTH: usize = 64;
+pub(super) const MAX_DEPTH: usize = 64;
 /// Maximum number of deleted paths that one call lists.
 const MAX_LISTED: usize = 200;
 

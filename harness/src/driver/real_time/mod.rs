@@ -5,6 +5,7 @@ mod proxy;
 mod relay;
 
 use std::io;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use engine::{EngineOutcome, Input, TimeNs};
@@ -42,6 +43,7 @@ const MAX_EVENT_BATCH: usize = 64;
 pub(crate) async fn run(
     spec: &RunSpec<'_>,
     proxy: Proxy,
+    homes_dir: &Path,
     sink: &mut dyn FnMut(&Event),
     stop: &mut StopHandle<'_>,
 ) -> io::Result<(Vec<NodeReport>, EngineOutcome)> {
@@ -54,6 +56,7 @@ pub(crate) async fn run(
         supervisor: Supervisor::new(
             &spec.programs,
             spec.nodes_dir,
+            homes_dir,
             ids,
             limits,
             sender,
@@ -70,7 +73,7 @@ pub(crate) async fn run(
         .supervisor
         .enable_stderr_timestamps(start_time.into());
     let engine = spec.engine(cpus, None);
-    let files = spec.open_files(&|node| spec.nodes_dir.join(&ids[node]))?;
+    let files = spec.open_files(&|node| homes_dir.join(&ids[node]))?;
     let mut driver = Driver::start(engine, processes, files, sink);
 
     let mut batch = Vec::new();

@@ -29,6 +29,7 @@ pub(super) async fn run(command: &BuildCommand<'_>) -> Result<(), CommandError> 
     let mut supervisor = Supervisor::new(
         std::slice::from_ref(&command.program),
         command.logs_dir,
+        command.logs_dir,
         &[command.name.to_owned()],
         command.limits(),
         sender,

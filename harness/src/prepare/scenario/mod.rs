@@ -13,6 +13,7 @@
 //! - `packages`: finds installed programs.
 //! - `shipped`: the read-only files that the scenario brings for its own processes.
 //! - `staging`: copies the project, and writes the scenario's input files.
+//! - `staged`: tells which of those files a run has changed.
 
 mod build;
 mod bytecode;
@@ -23,6 +24,7 @@ mod inputs;
 mod packages;
 mod programs;
 mod shipped;
+mod staged;
 mod staging;
 mod steps;
 mod test_build;
@@ -35,7 +37,6 @@ use std::path::{Path, PathBuf};
 
 use engine::Setup;
 use results::document::StopReason;
-use results::run_dir::PROGRAMS_DIR;
 use sandbox::lookup;
 use workloads::Scenario;
 use workloads::event::{Problem, Symptom};
@@ -52,7 +53,7 @@ pub(crate) use inputs::add_scenario;
 pub use packages::{MissingPackages, check_packages};
 pub(crate) use packages::{named_programs, package_versions};
 use programs::{Programs, Version};
-pub(crate) use staging::LargeInputs;
+pub(crate) use staged::StagedFiles;
 pub(crate) use test_build::TESTS_DIR;
 
 /// Nominal length of a run over TCP including its builds, in seconds. The CPU and wall-clock limits
@@ -108,8 +109,8 @@ pub enum InstallError {
 
 /// The directories and addresses that a run gives to its programs.
 pub(crate) trait Machine {
-    /// Returns the working directory of a host, if it is outside the run directory.
-    fn work_dir(&self, host: usize) -> Option<&Path>;
+    /// Returns the working directory of a host.
+    fn work_dir(&self, host: usize) -> &Path;
 
     /// Returns the ports on which a process must listen.
     fn ports(&self, layout: &Layout, node: usize) -> Vec<u16>;
@@ -126,7 +127,7 @@ pub(crate) struct Installation {
     /// The second program of each process that has one.
     pub(crate) upgrades: BTreeMap<usize, Program>,
     pub(crate) setup: Setup,
-    pub(crate) inputs: LargeInputs,
+    pub(crate) staged: StagedFiles,
 }
 
 /// The result of everything that a scenario does before its processes start.
@@ -239,22 +240,19 @@ impl<'a> Preparation<'a> {
         let layout = self.programs.layout;
         let host_dirs: Vec<_> = layout
             .hosts()
-            .map(|host| self.root_dir(host, machine, nodes_dir))
-            .collect::<io::Result<_>>()?;
+            .map(|host| machine.work_dir(host).to_owned())
+            .collect();
 
-        let mut inputs = LargeInputs::default();
+        let mut staged = StagedFiles::default();
         let mut linked_dirs = Vec::new();
         for (root, tree) in &self.roots {
             let first_host = root.hosts(layout).next().expect("a root has a host");
             let dir = &host_dirs[first_host];
             let output = tree.as_ref().map(|tree| &tree.output);
-            let links = staging::stage(&self.programs, *root, output, dir)
+            let links = staging::stage(&self.programs, *root, output, dir, &mut staged)
                 .map_err(|source| self.programs.copy_error(source))?;
             linked_dirs.extend(links);
 
-            if *root == Root::Project {
-                inputs = LargeInputs::find(dir);
-            }
             if let Some(tree) = tree {
                 copy_tree(&tree.logs_dir, nodes_dir)?;
             }
@@ -265,32 +263,13 @@ impl<'a> Preparation<'a> {
             programs: Vec::new(),
             upgrades: BTreeMap::new(),
             setup: Setup::Ready,
-            inputs,
+            staged,
         };
         if layout.has_network {
-            self.install_programs(&mut installation, machine, nodes_dir, &linked_dirs)?;
+            self.install_programs(&mut installation, machine, &linked_dirs)?;
         }
         installation.setup = self.into_setup(&installation.host_dirs);
         Ok(installation)
-    }
-
-    /// Returns the absolute path of the root directory of `host`.
-    fn root_dir(
-        &self,
-        host: usize,
-        machine: &dyn Machine,
-        nodes_dir: &Path,
-    ) -> io::Result<PathBuf> {
-        if let Some(dir) = machine.work_dir(host) {
-            return Ok(dir.to_owned());
-        }
-
-        let layout = self.programs.layout;
-        let dir = match Root::of_host(layout, host) {
-            Root::Project => nodes_dir.with_file_name(PROGRAMS_DIR),
-            Root::Own(_) => nodes_dir.join(&layout.ids[host]),
-        };
-        std::path::absolute(dir)
     }
 
     /// Adds the program of each process. All of them may read `linked_dirs`.
@@ -298,15 +277,10 @@ impl<'a> Preparation<'a> {
         &self,
         installation: &mut Installation,
         machine: &dyn Machine,
-        nodes_dir: &Path,
         linked_dirs: &[PathBuf],
     ) -> io::Result<()> {
         let layout = self.programs.layout;
-        let top = machine
-            .work_dir(0)
-            .and_then(Path::parent)
-            .unwrap_or(nodes_dir);
-        let shipped_dir = std::path::absolute(top.join(SHIPPED_DIR))?;
+        let shipped_dir = machine.work_dir(0).with_file_name(SHIPPED_DIR);
 
         for (index, process) in layout.processes.iter().enumerate() {
             let shipped = self.programs.ship_files(index, &shipped_dir)?;

@@ -1,11 +1,10 @@
-//! Fills the root directories of a run. The programs work in copies, so that their output stays in
-//! the run directory and files from an earlier run are not mistaken for results.
+//! Fills the root directories of a run. The programs work in copies, so that the project stays
+//! as it is and files from an earlier run are not mistaken for results.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use results::run_dir::tree_entries;
 use results::untrusted::UntrustedDir;
 use sandbox::lookup;
 use workloads::Scenario;
@@ -13,8 +12,8 @@ use workloads::scenario::CheckTarget;
 
 use super::Root;
 use super::programs::Programs;
+use super::staged::StagedFiles;
 use crate::prepare::copy_project;
-use crate::program::fingerprint::FileVersion;
 
 /// A root directory in which its steps have run.
 pub(super) struct BuildOutput {
@@ -23,53 +22,18 @@ pub(super) struct BuildOutput {
     pub(super) files: Vec<String>,
 }
 
-/// The size above which a run directory does not keep an unchanged file of the project.
-const MAX_KEPT_INPUT_BYTES: u64 = 64 << 10;
-
-/// The large files of a staged project, such as executables. A replay stages them again.
-#[derive(Default)]
-pub(crate) struct LargeInputs {
-    files: Vec<(PathBuf, FileVersion)>,
-}
-
-fn file_version(path: &Path) -> Option<FileVersion> {
-    let metadata = path.symlink_metadata().ok()?;
-    Some(FileVersion::new(&metadata))
-}
-
-impl LargeInputs {
-    pub(super) fn find(dir: &Path) -> Self {
-        let mut files = Vec::new();
-        for (path, size_bytes) in tree_entries(dir).flatten() {
-            if size_bytes > MAX_KEPT_INPUT_BYTES
-                && let Some(version) = file_version(&path)
-            {
-                files.push((path, version));
-            }
-        }
-        Self { files }
-    }
-
-    /// Removes the files that the run has not changed. A failure only wastes space.
-    pub(crate) fn remove_unchanged(self) {
-        for (path, version) in self.files {
-            if file_version(&path) == Some(version) {
-                let _ = fs::remove_file(path);
-            }
-        }
-    }
-}
-
 /// Fills `to` with the result of the root's steps, or else with the project if it is that root.
 ///
 /// The directories of processes that `--bin` replaces are created if they are missing. Files that
 /// checks read are removed, because the programs must create them. The input files are written.
 /// Virtual environments are linked instead of copied. Returns their paths.
+/// All files are entered in `staged`.
 pub(super) fn stage(
     programs: &Programs<'_>,
     root: Root,
     built: Option<&BuildOutput>,
     to: &Path,
+    staged: &mut StagedFiles,
 ) -> io::Result<Vec<PathBuf>> {
     let from = match built {
         Some(output) => Some(output.dir.as_path()),
@@ -80,6 +44,12 @@ pub(super) fn stage(
     match &programs.checkout {
         Some(checkout) => checkout.stage(built.and(from), to)?,
         None => linked_dirs = copy_root(from, to)?,
+    }
+    if let Some(from) = from {
+        for dir in copies(programs.scenario).into_iter().map(|copy| to.join(copy)) {
+            staged.add_copy(&dir, from)?;
+        }
+        staged.add_copy(to, from)?;
     }
 
     let handle = UntrustedDir::open(to)?;
@@ -105,6 +75,7 @@ pub(super) fn stage(
                 && !files.contains_key(path)
             {
                 handle.remove_file(path)?;
+                staged.add_result(to.join(path));
             }
         }
     }
@@ -113,6 +84,7 @@ pub(super) fn stage(
         files.retain(|path, _| !output.files.contains(path));
     }
     write_files(programs, root, &files, to)?;
+    staged.add_texts(to, files);
     Ok(linked_dirs)
 }
 
@@ -185,6 +157,7 @@ mod tests {
             Root::Project,
             None,
             to,
+            &mut StagedFiles::default(),
         )
         .map(drop)
     }

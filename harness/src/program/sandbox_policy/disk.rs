@@ -66,12 +66,12 @@ fn unnamed_files(pids: &[Pid]) -> impl Iterator<Item = fs::Metadata> {
 }
 
 /// Deletes a node's working directory after its run if it is large and belongs to a submission.
-/// Otherwise the runs of one student could fill the disk. Returns whether it was deleted.
-pub(crate) fn discard_large_dir(dir: &Path, trust: Trust) -> bool {
-    if trust != Trust::Submission || check_size(dir, MAX_KEPT_BYTES).is_ok() {
-        return false;
+/// Otherwise the runs of one student could fill the disk.
+pub(crate) fn discard_large_dir(dir: &Path, trust: Trust) {
+    if trust == Trust::Submission && check_size(dir, MAX_KEPT_BYTES).is_err() {
+        // Files that cannot be deleted only waste space.
+        let _ = remove_tree(dir);
     }
-    remove_tree(dir).is_ok()
 }
 
 #[cfg(test)]

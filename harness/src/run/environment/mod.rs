@@ -6,7 +6,7 @@ mod files;
 pub(crate) mod machine;
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use results::document::{BuildInfo, EnvironmentDocument};
 
@@ -25,16 +25,12 @@ pub struct NodeEnvironment<'a> {
     pub variables: &'a BTreeMap<String, String>,
     /// Directory in which relative paths of the program are resolved.
     pub directory: &'a Path,
-    /// The parent of the nodes' working directories. `None` in virtual time, where their paths are
-    /// the same in every run.
-    pub nodes_dir: Option<&'a Path>,
 }
 
 /// Captures the environment of a run in real time.
 #[must_use]
 pub fn capture_real_time(
     program: &Program,
-    nodes_dir: &Path,
     settings: &Settings,
 ) -> EnvironmentDocument {
     let cpus = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
@@ -43,17 +39,15 @@ pub fn capture_real_time(
         visible_cpus: u32::try_from(cpus).unwrap_or(u32::MAX),
         variables: &recorded_environment(program, settings),
         directory: &std::env::current_dir().unwrap_or_default(),
-        nodes_dir: Some(nodes_dir),
     };
     capture(program, nodes, settings)
 }
 
 /// Name and version of the virtual clock. Increase the version whenever the same seed and program
 /// would produce a different run.
-const VIRTUAL_CLOCK: &str = "vtime/9";
+const VIRTUAL_CLOCK: &str = "vtime/10";
 
-/// Captures the environment of a run in virtual time. The nodes' directories are omitted, because
-/// their paths are constant.
+/// Captures the environment of a run in virtual time.
 #[must_use]
 pub fn capture_virtual_time(
     program: &Program,
@@ -66,7 +60,6 @@ pub fn capture_virtual_time(
         visible_cpus,
         variables: &recorded_environment(program, settings),
         directory: &current_dir,
-        nodes_dir: None,
     };
     capture(program, nodes, settings)
 }
@@ -97,14 +90,7 @@ pub fn capture(
         parent_dir: None,
         auth_tag: None,
         variables: nodes.variables.clone(),
-        nodes_dir: nodes
-            .nodes_dir
-            .map(|path| to_absolute(path).to_string_lossy().into_owned()),
     }
-}
-
-fn to_absolute(path: &Path) -> PathBuf {
-    std::path::absolute(path).unwrap_or_else(|_| path.to_owned())
 }
 
 #[cfg(test)]
@@ -133,7 +119,6 @@ mod tests {
                 visible_cpus: 2,
                 variables: &BTreeMap::new(),
                 directory: dir.path(),
-                nodes_dir: Some(dir.path()),
             };
             capture(&program, nodes, &Settings::unsandboxed())
         };

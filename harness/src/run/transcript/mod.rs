@@ -28,6 +28,7 @@ use super::clock::select_clock;
 use super::host::Host;
 use crate::driver::virtual_time::Probes;
 use crate::driver::{NodeReport, RunSpec, StopHandle};
+use crate::prepare::scenario::StagedFiles;
 use crate::program::{Program, Settings};
 use crate::supervisor::cancellation::Cancellation;
 use crate::supervisor::{ClockMode, NodeLimits};
@@ -75,7 +76,7 @@ pub enum Termination {
     Cancelled(StopReason),
 }
 
-/// Runs a transcript case. The program's working directory is `DIR/program`, and its stderr log is
+/// Runs a transcript case. The program's files are saved in `DIR/program`, and its stderr log is
 /// next to that. If the case is cut short, only a wrong response can fail it.
 ///
 /// # Errors
@@ -92,7 +93,7 @@ pub async fn run_transcript(
 ) -> Result<TranscriptRun, RunError> {
     let start_time = Instant::now();
     let plan = plan_for(case)?;
-    // A program must not see the files of an earlier case.
+    // The files of an earlier case must not be mistaken for those of this one.
     for id in &plan.layout.ids {
         remove_tree(&dir.join(id))?;
     }
@@ -150,8 +151,7 @@ pub async fn run_transcript(
     result.verdict = conclusion.verdict;
 
     // The files only help with debugging, so the result stands without them.
-    host.trim_files(dir);
-    let _ = host.close();
+    let _ = host.close(&StagedFiles::default(), Some(dir));
 
     Ok(TranscriptRun {
         stop_reason: circumstances.stop_reason,

@@ -10,6 +10,7 @@ async fn start_error(dir: &Path, bin: impl Into<PathBuf>) -> (StartError, String
     let mut supervisor = Supervisor::new(
         &[program(bin)],
         &nodes,
+        &nodes,
         &["n0".into()],
         NodeLimits::default(),
         sender,

@@ -62,6 +62,7 @@ impl Fixture {
         let supervisor = Supervisor::new(
             &vec![program(bin); nodes],
             &dir.path().join("nodes"),
+            &dir.path().join("nodes"),
             &ids,
             limits,
             sender,

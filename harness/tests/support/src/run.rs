@@ -211,9 +211,9 @@ impl RunOutput {
             .unwrap_or_default()
     }
 
-    /// Reads a file from a node's working directory.
+    /// Reads a file that a node has written in its working directory.
     pub fn read_node_file(&self, node: &str, name: &str) -> Option<Vec<u8>> {
-        fs::read(self.dir.join("nodes").join(node).join(name)).ok()
+        fs::read(self.dir.join(format!("nodes/{node}/{name}.saved"))).ok()
     }
 }
 
