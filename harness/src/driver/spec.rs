@@ -37,6 +37,8 @@ pub(crate) struct RunSpec<'a> {
     pub(crate) script: Option<&'a Case>,
     /// The directory of each host, in which the checks of a scenario find their files.
     pub(crate) host_dirs: Vec<PathBuf>,
+    /// The views of a test command's project, which comes first, and of its packages.
+    pub(crate) layers: Vec<vtime::Layer>,
     /// The result of preparing the programs.
     pub(crate) setup: Setup,
 }

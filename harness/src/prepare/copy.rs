@@ -73,7 +73,7 @@ pub(crate) fn copy_with_times(from: &Path, to: &Path, place: Placer<'_>) -> io::
 }
 
 /// The form in which a copy has an entry.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) enum Placement {
     Copy,
     /// A symbolic link to the original.

@@ -12,15 +12,20 @@ pub(crate) fn go_module_cache(settings: &Settings) -> Option<PathBuf> {
     match &settings.worker {
         // A worker cannot read the user's configuration.
         Some(worker) => worker.go_module_cache.clone(),
-        None => DIR.get_or_init(|| ask_go(settings)).clone(),
+        None => DIR.get_or_init(|| ask_go("GOMODCACHE", settings)).clone(),
     }
 }
 
-fn ask_go(settings: &Settings) -> Option<PathBuf> {
+/// Returns the build cache of the user, like [`go_module_cache`].
+pub(crate) fn go_build_cache(settings: &Settings) -> Option<PathBuf> {
+    ask_go("GOCACHE", settings)
+}
+
+fn ask_go(variable: &str, settings: &Settings) -> Option<PathBuf> {
     // The current directory may be a submission, whose `go.mod` could select another toolchain.
     let root = Path::new("/");
     let output = Command::new(find_in_path("go".as_ref(), root, settings)?)
-        .args(["env", "GOMODCACHE"])
+        .args(["env", variable])
         .current_dir(root)
         .env("GOTOOLCHAIN", "local")
         .stdin(Stdio::null())

@@ -4,7 +4,7 @@
 //! - `files`: the files that belong to a project.
 //! - `grant`: the paths that a program may access.
 //! - `environment`, `shims`: the variables by which programs are found.
-//! - `go_env`: the directory of the user's Go modules.
+//! - `go_env`: the directories of the user's Go caches.
 //! - `file_head`, `executable`, `shebang`, `language`: recognize the kind of a program.
 //! - `preflight`, `start_error`: explain why a program cannot be started.
 //! - `sandbox_policy`: the files, variables and resources that a program gets.
@@ -36,7 +36,7 @@ use sandbox::lookup;
 
 pub(crate) use executable::is_executable_format;
 pub(crate) use file_head::{HEAD_BYTES, read_head};
-pub(crate) use go_env::go_module_cache;
+pub(crate) use go_env::{go_build_cache, go_module_cache};
 pub use grant::{DerivedArgs, Grant};
 pub(crate) use preflight::check_tool;
 pub use settings::Settings;

@@ -63,6 +63,12 @@ pub(crate) fn run_all(
     requests: impl ExactSizeIterator<Item = RunRequest> + Clone,
     executor: &mut Executor,
 ) -> Result<Vec<VerdictDocument>, FatalError> {
+    let mut requests = requests.peekable();
+    if let Some(first) = requests.peek() {
+        executor
+            .block_on(async |stop, settings| run::prepare_seeds(first, stop, settings).await)?;
+    }
+
     let mut progress = executor.reporter.progress("runs");
     progress.set_total(requests.len(), None);
     let mut batch = SeedBatch {

@@ -1,9 +1,9 @@
 //! Writes the files that a replay needs: the plan and the environment.
 
 use engine::plan::Plan;
+use results::RunDir;
 use results::document::EnvironmentDocument;
 use results::run_dir::{RunDirError, SCENARIO_FILE, WORKLOAD_FILE};
-use results::RunDir;
 use vtime::World;
 use workloads::Scenario;
 
@@ -87,6 +87,10 @@ pub(super) fn complete_environment(
     program: &Program,
 ) -> Result<(), RunDirError> {
     environment.document.aliases = world.aliases().real_paths();
+    environment.document.project_path = spec
+        .layers
+        .first()
+        .map(|layer| layer.path.display().to_string());
     let cluster_dir = program.cluster_dir.as_deref();
     environment::add_opened_files(&mut environment.document, world, spec, cluster_dir);
     environment.save(directory, spec.settings)

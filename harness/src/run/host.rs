@@ -75,9 +75,14 @@ impl Host {
                 HostClock::Virtual(world) => {
                     virtual_time::run(spec, world, work_dirs, sink, &mut stop, probes).await
                 }
+                // The machine has passed the probe for virtual time, but has failed since.
+                HostClock::Real(reason, _) if !spec.layers.is_empty() => {
+                    Err(io::Error::other(reason.clone()))
+                }
                 HostClock::Real(_, proxy) => {
                     let proxy = proxy.take().expect("a host executes one run");
-                    let result = real_time::run(spec, *proxy, work_dirs.root(), sink, &mut stop).await;
+                    let result =
+                        real_time::run(spec, *proxy, work_dirs.root(), sink, &mut stop).await;
                     kill_strays(spec.settings);
                     result
                 }

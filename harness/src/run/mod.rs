@@ -43,7 +43,7 @@ pub mod transcript;
 mod verify;
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::time::Instant;
 
@@ -55,11 +55,12 @@ use serde::{Deserialize, Serialize};
 use workloads::checks::RunReport;
 use workloads::options::{StartDate, UnknownNameError};
 use workloads::random::Seed;
-use workloads::{Event, LoadError, RunOptions, resolve_scenario, resolve_workload};
+use workloads::{Event, LoadError, RunOptions, Scenario, resolve_scenario, resolve_workload};
 
 use crate::driver::virtual_time::Probes;
 use crate::driver::{RunSpec, StopHandle, in_process};
-use crate::prepare::scenario::{InstallError, StagedFiles, NOMINAL_DURATION_S, Preparation};
+use crate::prepare::scenario::{InstallError, NOMINAL_DURATION_S, Preparation, StagedFiles};
+use crate::program::settings::ProjectFact;
 use crate::program::{Program, Settings, program_argv};
 use crate::supervisor::cancellation::Cancellation;
 use crate::supervisor::{ClockMode, NodeLimits};
@@ -118,7 +119,8 @@ pub enum RunLocation {
     UnderRoot(PathBuf),
     /// Exactly this path.
     Exact(PathBuf),
-    /// Exactly this path, with all files that the nodes have changed. Other runs keep only the small ones.
+    /// Exactly this path, with all files that the nodes have changed. Other runs keep only the
+    /// small ones.
     Unabridged(PathBuf),
 }
 
@@ -179,6 +181,38 @@ pub async fn run(
         return verify::verify_determinism(&plan, program, verdict, stop, settings).await;
     }
     Ok(verdict)
+}
+
+/// Builds and examines the project of a test command, so that the cost of its seeds does not depend
+/// on its size. They must be the only further runs under these `settings`.
+pub(crate) async fn prepare_seeds(
+    request: &RunRequest,
+    stop: &mut Cancellation,
+    settings: &Settings,
+) -> Result<(), RunError> {
+    let plan = request.to_plan()?;
+    let scenario = resolve_scenario(&plan.options)?;
+    let builds = Builds::run(
+        &plan,
+        scenario,
+        &request.program,
+        request.clock,
+        stop,
+        settings,
+    )
+    .await?;
+    if let Some(preparation) = builds.scenario {
+        preparation.share_facts();
+    }
+
+    let program = request
+        .program
+        .to_absolute(&std::env::current_dir()?, settings);
+    let sources = environment::compiled_files(&program, settings);
+    settings
+        .sources
+        .share(ProjectFact::CompiledSources, &sources);
+    Ok(())
 }
 
 /// Executes an existing plan with `program`, which may differ from the program named in the plan.
@@ -267,22 +301,7 @@ async fn execute(
     let nodes_dir = directory.path().join(NODES_DIR);
     let mut recorder = EventWriter::create(&directory)?;
     let mut host = Host::open(selected_clock, plan, &nodes_dir, settings).await?;
-    let mut spec = RunSpec {
-        settings,
-        plan,
-        scenario,
-        programs: vec![builds.program; plan.layout.ids.len()],
-        nodes_dir: &nodes_dir,
-        limits: NodeLimits {
-            max_cpu_time: stop.limits.cpu_limit(nominal_duration_s(plan)),
-            ..NodeLimits::default()
-        },
-        script: None,
-        host_dirs: Vec::new(),
-        upgrades: BTreeMap::new(),
-        setup: Setup::Ready,
-    };
-
+    let mut spec = new_spec(plan, scenario, builds.program, &nodes_dir, stop, settings);
     let staged = match builds.scenario {
         Some(build) => install(build, &mut spec, &host)?,
         None => StagedFiles::default(),
@@ -327,7 +346,8 @@ async fn execute(
     let warning_count = verdict.warnings.len();
     if let Some(world) = host.world()
         && let Some(environment) = environment
-        && let Err(error) = files::complete_environment(&directory, environment, world, &spec, program)
+        && let Err(error) =
+            files::complete_environment(&directory, environment, world, &spec, program)
     {
         verdict.warnings.push(error.to_string());
     }
@@ -342,6 +362,33 @@ async fn execute(
     Ok((verdict, milestones))
 }
 
+/// Returns the specification of a run in which every node executes `program`.
+fn new_spec<'a>(
+    plan: &'a Plan,
+    scenario: &'a Scenario,
+    program: Program,
+    nodes_dir: &'a Path,
+    stop: &Cancellation,
+    settings: &'a Settings,
+) -> RunSpec<'a> {
+    RunSpec {
+        settings,
+        plan,
+        scenario,
+        programs: vec![program; plan.layout.ids.len()],
+        nodes_dir,
+        limits: NodeLimits {
+            max_cpu_time: stop.limits.cpu_limit(nominal_duration_s(plan)),
+            ..NodeLimits::default()
+        },
+        script: None,
+        host_dirs: Vec::new(),
+        upgrades: BTreeMap::new(),
+        layers: Vec::new(),
+        setup: Setup::Ready,
+    }
+}
+
 /// Installs the programs of a scenario on `host`, and enters them in `spec`.
 fn install(
     build: Preparation<'_>,
@@ -354,6 +401,7 @@ fn install(
     }
     spec.host_dirs = installation.host_dirs;
     spec.upgrades = installation.upgrades;
+    spec.layers = installation.layers;
     spec.setup = installation.setup;
     Ok(installation.staged)
 }

@@ -32,9 +32,13 @@ fn edit_replaces_the_build_of_a_test_command() {
     let env = require!(set_up("true")).with_path_dir("tools");
     // A real Go would have to fill the empty cache first.
     env.write("tools/go", "#!/bin/sh\nexit 1");
-    let script = "for n in 1 2 3; do edit $n '-- go test' || copies; done";
+    let script = "for n in 1 2 3; do
+        edit $n '-- go test' || find $XDG_CACHE_HOME -name test.build.stderr.log | wc -l
+    done; copies";
 
-    assert_eq!(env.stdout(&format!("{PROJECT}{script}")), "1\n1\n1\n");
+    let counts = env.stdout(&format!("{PROJECT}{script}"));
+
+    assert_eq!(counts, "1\n1\n1\n0\n");
 }
 
 #[test]

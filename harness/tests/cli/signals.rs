@@ -161,7 +161,7 @@ fn normal_exit_kills_all_descendants() {
 fn interrupt_during_init_gives_unknown_verdict() {
     let functions = "
 def on_init(m):
-    open('asked', 'w').close()
+    print('asked', file=sys.stderr, flush=True)
 def on(m):
     pass";
     let (node, marker) = require!(node_with_marker(functions));
@@ -171,7 +171,8 @@ def on(m):
         .flag("--init-timeout", "1000000")
         .flag("--time", "real")
         .spawn();
-    wait_until("init", || running.dir.join("nodes/n0/asked").exists());
+    let log = running.dir.join("nodes/n0.stderr.log");
+    wait_until("init", || log.metadata().is_ok_and(|file| file.len() > 0));
 
     send_signal(&running, Signal::SIGINT);
     let outcome = running.wait();

@@ -1,6 +1,8 @@
 //! Tests of `splitbrain test -- COMMAND`, and of the suites that grade such a command.
 //!
 //! - `project`: the files that a command sees.
+//! - `wrappers`: commands that install before they test.
+//! - `outputs`: the files that a run leaves in the project.
 //! - `builds`: `go test` and `cargo test`.
 //! - `linux`: the behavior of the kernel and the passage of time.
 //! - `seeds`: exploration, and the table of tests.
@@ -15,10 +17,12 @@ mod control;
 mod given_files;
 mod linux;
 mod names;
+mod outputs;
 mod points;
 mod project;
 mod results;
 mod seeds;
+mod wrappers;
 
 use ::results::document::ClassDocument;
 use serde_json::Value;

@@ -80,7 +80,7 @@ fn nodes_can_write_files_when_stdin_is_closed() {
         ));
 
         assert_eq!(run["verdict"], "valid", "{}", run["summary"]);
-        let profile = env.file_path(&format!("{time}/nodes/n0/profile.txt"));
+        let profile = env.file_path(&format!("{time}/nodes/n0/profile.txt.saved"));
         assert!(profile.exists());
     }
 }

@@ -103,6 +103,7 @@ def on_init(m):
     os.mkfifo('pipe')
     os.symlink('/dev/zero', 'endless')
     os.makedirs('closed/inner')
+    os.close(os.open('closed/inner/file', os.O_CREAT, 0))
     os.chmod('closed', 0o500)
     os.chmod('.', 0o500)
     reply(m, {'type': 'init_ok'})
@@ -117,10 +118,12 @@ fn leftover_files_do_not_block_runs() {
         let outcome = RunBuilder::echo(&node).output();
 
         outcome.assert_valid();
+        let node_dir = outcome.dir.join("nodes/n0");
         assert!(
-            outcome.dir.join("nodes/n0/closed/inner").is_dir(),
+            node_dir.join("closed/inner/file.saved").is_file(),
             "{outcome}"
         );
+        assert_eq!(node_dir.read_dir().unwrap().count(), 1);
     }
 }
 

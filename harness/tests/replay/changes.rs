@@ -164,13 +164,14 @@ fn replay_recreates_large_files() {
 
     env.assert_prints(
         &format!(
-            "{ECHO} --out run --bin ./node && ! test -e run/nodes/n0/log && cat run/removed.txt"
+            "{ECHO} --out run --bin ./node && ! test -e run/nodes/n0/log.saved \
+             && cat run/removed.txt"
         ),
         0,
         "n0/log",
     );
     env.assert_prints(
-        "splitbrain replay run --out all && wc -c all/nodes/n0/log",
+        "splitbrain replay run --out all && wc -c all/nodes/n0/log.saved",
         0,
         "9000000",
     );

@@ -249,7 +249,10 @@ fn write_that_timed_out_can_still_take_effect() {
         .expect("a timeout");
     let entry = format!("[\"{}\", {}]", late["key"], late["value"]);
     assert!(
-        starter.env.stdout("cat run/nodes/n0/log").contains(&entry),
+        starter
+            .env
+            .stdout("cat run/nodes/n0/log.saved")
+            .contains(&entry),
         "{entry}"
     );
 }
@@ -375,7 +378,11 @@ fn node_has_files_a_cached_preparation_and_several_processes() {
     assert_eq!(starts(&verdict, "n0"), 2);
     assert_eq!(starts(&verdict, "n0.side"), 3);
 
-    let read = |name: &str| starter.env.stdout(&format!("cat run/nodes/n0/{name}"));
+    let read = |name: &str| {
+        starter
+            .env
+            .stdout(&format!("cat run/nodes/n0/{name}.saved"))
+    };
     assert_eq!(read("starts"), "n0 1".repeat(3));
     let stamp = read("seen");
     assert!(!stamp.is_empty());

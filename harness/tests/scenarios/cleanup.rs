@@ -11,7 +11,7 @@ use serde_json::Value;
 use support::proc::wait_until;
 use support::{host, require};
 
-use super::fixture::{ClusterFixture, all_pids};
+use super::fixture::{ClusterFixture, pids_with_variable};
 
 /// A server that forks a child and a daemon, both of which inherit its listening socket. The daemon
 /// leaves the session and the working directory. If the environment variable `END` is `crash`, the
@@ -123,14 +123,7 @@ impl LeakyCluster {
 
     /// Returns the pids of this run's processes, found by their environment marker.
     fn processes(&self) -> Vec<i32> {
-        let marker = format!("MARK={}", self.marker);
-        let is_marked = |pid: &i32| {
-            let environment = fs::read(format!("/proc/{pid}/environ")).unwrap_or_default();
-            environment
-                .split(|byte| *byte == 0)
-                .any(|entry| entry == marker.as_bytes())
-        };
-        all_pids().into_iter().filter(is_marked).collect()
+        pids_with_variable(&format!("MARK={}", self.marker))
     }
 }
 

@@ -33,6 +33,9 @@ file = 'client/result.txt'
 equals = "k1=alpha\nk2=beta"
 "#;
 
+/// The variable by which the processes of a run are found.
+const MARKER_VARIABLE: &str = "CLUSTER_FIXTURE";
+
 /// A temporary directory with a scenario and the programs to run in it.
 pub(crate) struct ClusterFixture {
     directory: tempfile::TempDir,
@@ -157,6 +160,8 @@ impl ClusterFixture {
             .args(["--time", self.clock, "--out"])
             .arg(self.run_dir())
             .arg(self.scenario_path())
+            .args(["--env", MARKER_VARIABLE])
+            .env(MARKER_VARIABLE, self.directory.path())
             .stdout(Stdio::piped())
             .spawn()
             .expect("a process")
@@ -167,31 +172,56 @@ impl ClusterFixture {
         Output::wait_for(run).json()
     }
 
-    /// Reads a file that one of the run's programs wrote.
+    fn saved_path(&self, file: &str) -> PathBuf {
+        self.run_dir().join(format!("programs/{file}.saved"))
+    }
+
+    /// Reads a file that one of the finished run's programs wrote.
     pub(crate) fn read(&self, file: &str) -> String {
-        let path = self.run_dir().join("programs").join(file);
+        let path = self.saved_path(file);
         fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
     }
 
     /// Returns true if one of the run's programs has written at least one byte to `file`.
     pub(crate) fn has_written(&self, file: &str) -> bool {
-        let path = self.run_dir().join("programs").join(file);
-        fs::metadata(path).is_ok_and(|metadata| metadata.len() > 0)
+        let mut paths = vec![self.saved_path(file)];
+        paths.extend(
+            self.working_dirs()
+                .iter()
+                .map(|dir| dir.with_file_name(file)),
+        );
+        paths
+            .iter()
+            .any(|path| fs::metadata(path).is_ok_and(|metadata| metadata.len() > 0))
     }
 
     /// Waits until the log file `log` exists and the client process is running.
     pub(crate) fn wait_for_client(&self, log: &str) {
         let path = self.run_dir().join("nodes").join(log);
         // The logs are created early, so also wait for the client, which starts last.
-        let client = self.run_dir().join("programs/client");
         wait_until("the client", || {
-            path.exists() && !pids_with_cwd_in(&client).is_empty()
+            path.exists()
+                && self
+                    .working_dirs()
+                    .iter()
+                    .any(|dir| dir.ends_with("client"))
         });
     }
 
-    /// Returns the pids of processes whose working directory is inside the run directory.
+    /// Returns the pids of the run's processes, including that of Splitbrain.
     pub(crate) fn processes(&self) -> Vec<i32> {
-        pids_with_cwd_in(&self.run_dir())
+        pids_with_variable(&format!(
+            "{MARKER_VARIABLE}={}",
+            self.directory.path().display()
+        ))
+    }
+
+    fn working_dirs(&self) -> Vec<PathBuf> {
+        let links = self
+            .processes()
+            .into_iter()
+            .map(|pid| format!("/proc/{pid}/cwd"));
+        links.filter_map(|link| fs::read_link(link).ok()).collect()
     }
 }
 
@@ -222,22 +252,20 @@ pub(crate) fn suite_scenarios(
     scenarios
 }
 
-/// Returns the pids of all processes on this machine.
-pub(super) fn all_pids() -> Vec<i32> {
+/// Returns the pids of the processes whose environment has `assignment`.
+pub(super) fn pids_with_variable(assignment: &str) -> Vec<i32> {
+    let is_marked = |pid: &i32| {
+        let environment = fs::read(format!("/proc/{pid}/environ")).unwrap_or_default();
+        environment
+            .split(|byte| *byte == 0)
+            .any(|entry| entry == assignment.as_bytes())
+    };
     fs::read_dir("/proc")
         .expect("processes")
         .flatten()
         .filter_map(|entry| entry.file_name().to_str()?.parse().ok())
+        .filter(is_marked)
         .collect()
-}
-
-fn pids_with_cwd_in(directory: &Path) -> Vec<i32> {
-    let mut pids = all_pids();
-    pids.retain(|pid| {
-        fs::read_link(format!("/proc/{pid}/cwd")).is_ok_and(|cwd| cwd.starts_with(directory))
-    });
-    pids.sort_unstable();
-    pids
 }
 
 /// Sends SIGINT to a run, as Ctrl-C would.

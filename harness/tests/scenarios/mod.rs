@@ -219,7 +219,7 @@ fn interrupted_cluster_leaves_no_processes() {
     let run = cluster.start();
     cluster.wait_for_client("client.stdout.log");
     let pids = cluster.processes();
-    assert!(pids.len() >= 3, "too few processes are running: {pids:?}");
+    assert!(pids.len() >= 4, "too few processes are running: {pids:?}");
 
     fixture::interrupt(&run);
     let verdict = cluster.wait(run);

@@ -36,8 +36,8 @@ const LAYERS: &[(&str, &str)] = &[
     ),
     (
         "harness/vtime",
-        "aliases capabilities debuggee failure host command switch host_time stubs sys memory \
-         arch model image time_slice tracer probe unsupported",
+        "layer aliases capabilities debuggee failure host command switch host_time stubs sys \
+         memory arch model image overlay time_slice tracer probe unsupported",
     ),
 ];
 

@@ -7,6 +7,8 @@ use std::collections::BTreeMap;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
+use crate::layer::Layer;
+
 /// The name of the directory that contains the nodes' working directories.
 pub const NODES_ROOT: &str = "/virtual-nodes";
 /// The name of the directory with the code that exploration loads into interpreters.
@@ -55,6 +57,8 @@ pub struct PathAliases {
     to_visible: Vec<Translation>,
     /// Real directories whose paths lead to their copies.
     redirections: Vec<Translation>,
+    /// The directories of layers, with the paths at which programs see them.
+    to_layer_paths: Vec<Translation>,
     program_count: usize,
     /// Returns whether the listing of a program's directory omits an entry, given its real path and
     /// whether it is a directory.
@@ -120,6 +124,15 @@ impl PathAliases {
         self.redirections.push(Translation::new(original, copy));
     }
 
+    /// Shows both directories of `layer` at its path.
+    pub fn add_layer(&mut self, layer: &Layer) {
+        self.redirect(&layer.path, &layer.upper);
+        self.redirect(&layer.lower, &layer.upper);
+        for dir in [&layer.lower, &layer.upper] {
+            self.to_layer_paths.push(Translation::new(dir, &layer.path));
+        }
+    }
+
     /// Makes `dir` available as [`HOOKS_ROOT`].
     #[cfg(virtual_time)]
     pub(crate) fn add_hooks(&mut self, dir: &Path) {
@@ -172,6 +185,18 @@ impl PathAliases {
     /// Returns the name that programs see for a real path, or `None` if they are the same.
     #[must_use]
     pub fn visible_path(&self, path: &[u8]) -> Option<Vec<u8>> {
+        replace_prefix(self.to_visible.iter().chain(&self.to_layer_paths), path)
+    }
+
+    /// Like [`Self::visible_path`], but a file of a layer gets the name of its copy, which does not
+    /// depend on the location of the original.
+    #[cfg(virtual_time)]
+    pub(crate) fn fixed_path(&self, path: &[u8]) -> Option<Vec<u8>> {
+        if longest_prefix(&self.to_layer_paths, path).is_some()
+            && let Some(copy) = replace_prefix(&self.redirections, path)
+        {
+            return replace_prefix(&self.to_visible, &copy);
+        }
         replace_prefix(&self.to_visible, path)
     }
 
@@ -189,13 +214,13 @@ impl PathAliases {
     /// Translates every path in a program's output, such as a stack trace, for the user.
     #[must_use]
     pub fn real_text(&self, text: &[u8]) -> Vec<u8> {
-        replace_all(&self.to_real, text)
+        replace_all(&self.to_real.iter(), text)
     }
 
     /// Translates every path in a program's input, such as an argument, for the program.
     #[must_use]
     pub fn visible_text(&self, text: &[u8]) -> Vec<u8> {
-        replace_all(&self.to_visible, text)
+        replace_all(&self.to_visible.iter().chain(&self.to_layer_paths), text)
     }
 }
 
@@ -217,27 +242,36 @@ pub fn relative_to_program(visible: &Path) -> Option<PathBuf> {
     Some(relative)
 }
 
-fn longest_prefix<'a>(translations: &'a [Translation], text: &[u8]) -> Option<&'a Translation> {
+fn longest_prefix<'a>(
+    translations: impl IntoIterator<Item = &'a Translation>,
+    text: &[u8],
+) -> Option<&'a Translation> {
     translations
-        .iter()
+        .into_iter()
         .filter(|translation| translation.matches(text))
         .max_by_key(|translation| translation.from.len())
 }
 
 /// Translates the longest matching prefix of `path`. Returns `None` if none matches.
-fn replace_prefix(translations: &[Translation], path: &[u8]) -> Option<Vec<u8>> {
+fn replace_prefix<'a>(
+    translations: impl IntoIterator<Item = &'a Translation>,
+    path: &[u8],
+) -> Option<Vec<u8>> {
     let translation = longest_prefix(translations, path)?;
     let rest = &path[translation.from.len()..];
     Some([&translation.to, rest].concat())
 }
 
-fn replace_all(translations: &[Translation], text: &[u8]) -> Vec<u8> {
+fn replace_all<'a>(
+    translations: &(impl Iterator<Item = &'a Translation> + Clone),
+    text: &[u8],
+) -> Vec<u8> {
     let mut result = Vec::with_capacity(text.len());
     let mut copied_len = 0;
     for slash in memchr::memchr_iter(b'/', text) {
         if slash >= copied_len
             && can_precede_path(&text[..slash])
-            && let Some(translation) = longest_prefix(translations, &text[slash..])
+            && let Some(translation) = longest_prefix(translations.clone(), &text[slash..])
         {
             result.extend_from_slice(&text[copied_len..slash]);
             result.extend_from_slice(&translation.to);

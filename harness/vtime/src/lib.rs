@@ -7,6 +7,7 @@
 //!
 //! Each of the main modules imports only from those listed above it:
 //!
+//! - `layer`: the description of a private, writable view of a directory.
 //! - `aliases`: the fixed names under which programs see their directories.
 //! - `switch`: the record of a thread switch that exploration has forced.
 //! - `sys`: wrappers for ptrace, seccomp, fork and file descriptors.
@@ -15,6 +16,7 @@
 //! - `model`: pure state machines for scheduling, futexes, timers, clocks, IDs, signals and
 //!   entropy.
 //! - `image`: patches applied to a program's memory after exec.
+//! - `overlay`: copies the files of such a view as programs use them.
 //! - `tracer`: the loop that runs threads until all are blocked, and handles clone, exec and exit.
 //!   `tracer::syscalls` has the table of system calls and their handlers, one file per family.
 //!
@@ -28,6 +30,7 @@ mod command;
 mod debuggee;
 mod failure;
 mod host;
+mod layer;
 mod switch;
 
 cfg_if::cfg_if! {
@@ -37,6 +40,7 @@ cfg_if::cfg_if! {
         mod host_time;
         mod memory;
         mod model;
+        mod overlay;
         mod probe;
         mod sys;
         mod stubs;
@@ -69,6 +73,7 @@ pub use command::{
 pub use debuggee::{Activity, Debuggee, Runtime};
 pub use failure::{Failure, HostFault, ProgramFault};
 pub use host::Host;
+pub use layer::{CopyOn, CopyRule, Layer};
 pub use model::determinism::{Determinism, Diagnostic, Diagnostics, Impact};
 pub use switch::{Actor, Switch, SwitchPoint};
 

@@ -18,6 +18,7 @@ use crate::command::{Command, Error, Event, Progress, Settings, TimeNs};
 use crate::debuggee::{Debuggee, Runtime};
 use crate::failure::Failure;
 use crate::host::Host;
+use crate::layer::Layer;
 use crate::model::determinism::{Determinism, Diagnostics};
 use crate::switch::Switch;
 
@@ -104,6 +105,8 @@ impl World {
         fn execute(SocketCommand);
         fn set_hosts(Vec<Host>);
         fn set_aliases(PathAliases);
+        fn add_layer(Layer) -> std::io::Result<()>;
+        fn copy_up(&std::path::Path) -> std::io::Result<()>;
         fn set_compute_allowance(Duration);
         fn limit_memory(u64);
         fn kill(usize);

@@ -44,6 +44,9 @@ pub struct EnvironmentDocument {
     /// The real path of each directory that has a fixed name in virtual time. Logs have real paths.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub aliases: BTreeMap<String, String>,
+    /// The path at which a test command saw its project. A replay shows it there too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub project_path: Option<String>,
     /// The environment variables that were passed to every node.
     pub variables: BTreeMap<String, String>,
     /// A keyed hash of this document and the plan. `replay` uses it to recognize unchanged

@@ -345,6 +345,7 @@ pub(crate) fn environment() -> EnvironmentDocument {
     };
     let owned = |words: &[&str]| words.iter().map(|&word| word.to_owned()).collect();
     EnvironmentDocument {
+        project_path: None,
         parent_dir: None,
         auth_tag: None,
         schema: EnvironmentDocument::SCHEMA.to_owned(),

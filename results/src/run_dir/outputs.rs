@@ -167,7 +167,12 @@ mod tests {
         assert_eq!(names.len(), 6);
         assert_eq!(
             names[2..],
-            ["10%3A30", "10%3A30/go.mod.saved", "a%0A.saved", "a%250A.saved"]
+            [
+                "10%3A30",
+                "10%3A30/go.mod.saved",
+                "a%0A.saved",
+                "a%250A.saved"
+            ]
         );
         assert_eq!(fs::read(to.join("a%0A.saved")).unwrap(), b"text");
     }

@@ -137,6 +137,12 @@ impl RerunProgram {
             settings.set_variables(variables);
         }
         settings.trust = Trust::of_run(plan.is_graded);
+        // Even the length of a path can change the order of threads.
+        settings.project_path = recorded
+            .environment
+            .project_path
+            .as_ref()
+            .map(PathBuf::from);
         Ok((self.prepare(plan, program, run, &settings)?, settings))
     }
 

@@ -110,6 +110,8 @@ impl<'a> VirtualBackend<'a> {
             world.set_hosts(hosts(layout));
         }
 
+        add_layers(world, spec)?;
+
         let cwd = std::env::current_dir()?;
         let stubs_dir = world.stub_directory();
         let hubs = world.socket_hubs();
@@ -130,7 +132,12 @@ impl<'a> VirtualBackend<'a> {
             .iter()
             .chain(upgrades.values())
             .map(|sandbox| &sandbox.program);
-        world.set_aliases(path_aliases(work_dirs.root(), programs, spec.settings));
+        world.set_aliases(path_aliases(
+            work_dirs.root(),
+            programs,
+            &spec.layers,
+            spec.settings,
+        ));
 
         std::fs::create_dir_all(spec.nodes_dir)?;
         let mut nodes = Vec::new();
@@ -417,6 +424,20 @@ impl NodeBackend for VirtualBackend<'_> {
     fn skew(&mut self, node: usize, change: ClockSkew, now_ns: TimeNs) {
         self.world.set_clock_skew(node, change, now_ns);
     }
+}
+
+/// Gives `world` the layers of a run, and the files that its programs need in order to start.
+fn add_layers(world: &mut World, spec: &RunSpec<'_>) -> io::Result<()> {
+    for layer in &spec.layers {
+        world.add_layer(layer.clone())?;
+    }
+    for program in &spec.programs {
+        if let Some(dir) = &program.dir {
+            world.copy_up(dir)?;
+            world.copy_up(&dir.join(&program.bin))?;
+        }
+    }
+    Ok(())
 }
 
 /// Returns the hosts, with the processes on each.

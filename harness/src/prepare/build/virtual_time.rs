@@ -33,6 +33,7 @@ pub(super) async fn run(
     world.set_aliases(path_aliases(
         work_dir,
         std::iter::once(&command.program),
+        &[],
         command.settings,
     ));
     world.set_compute_allowance(COMPUTE_ALLOWANCE);

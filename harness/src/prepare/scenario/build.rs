@@ -60,6 +60,8 @@ pub(super) struct BuiltTree {
     /// directories of several nodes may share an entry, so theirs are released at once.
     _lock: Option<CacheEntry>,
     pub(super) failed_step: Option<FailedStep>,
+    /// Whether the entry is in the cache for later runs.
+    pub(super) is_complete: bool,
 }
 
 /// Runs the steps of `root`, unless their result is in the cache. Returns `None` if it has none.
@@ -95,7 +97,7 @@ pub(super) async fn build(
         // Each edit would otherwise leave another copy of the project.
         if programs.checkout.is_some() {
             let commands = Vec::from_iter(steps.iter().map(|step| &step.program));
-            entry.replace_predecessor(&(source, commands, &files));
+            entry.replace_predecessor(&(source, commands, &files, programs.has_layers));
         }
         fs::create_dir_all(&logs_dir)?;
         fs::create_dir_all(&dir)?;
@@ -117,6 +119,11 @@ pub(super) async fn build(
         // After an edit in the meantime, the entry may not have the files that its key stands for.
         is_complete = failed_step.is_none()
             && cache_key(programs, root, &steps, &files, &OnceCell::new()) == key;
+        if let Some(checkout) = &programs.checkout
+            && programs.has_layers
+        {
+            checkout.keep_build_output(&dir)?;
+        }
         if is_complete {
             entry.save(&determinism_reasons)?;
         }
@@ -131,6 +138,7 @@ pub(super) async fn build(
         determinism_reasons,
         _lock: (source.is_some() && !is_complete).then_some(entry),
         failed_step,
+        is_complete,
     }))
 }
 
@@ -222,7 +230,7 @@ fn step_program(programs: &Programs<'_>, step: &Step, root: &Path, dir: PathBuf)
     if let Some(checkout) = &programs.checkout
         && matches!(step.kind, StepKind::Tests(_))
     {
-        checkout.expose_to(&mut program, programs.settings);
+        checkout.expose_to(&mut program, false);
         program.env.push(top_variable(root));
     }
     program

@@ -25,7 +25,7 @@ const OUTPUT_DIR: &str = "__pycache__";
 const CPU_LIMIT: Duration = Duration::from_secs(300);
 
 /// The directories with the bytecode of a project.
-#[derive(Default)]
+#[derive(Default, serde::Serialize, serde::Deserialize)]
 pub(super) struct Bytecode {
     dirs: Vec<PathBuf>,
 }

@@ -1,7 +1,8 @@
 //! Shows a project to its own test command as the user's shell would.
 //!
-//! The command works in a copy. Installed packages are only linked, because they are large. Secrets
-//! are left out, and so are the caches of compilers, whose state must not change a run.
+//! In virtual time, the user's own command gets a private view at the project's own path: see
+//! `layers`. Builds, graded commands and commands in real time work in a copy, in which installed
+//! packages are only linked, because they are large. Secrets are always left out.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -10,6 +11,7 @@ use std::path::{Path, PathBuf};
 
 use results::untrusted::UntrustedDir;
 use sandbox::lookup;
+use serde::{Deserialize, Serialize};
 use vtime::HIDDEN_PREFIX;
 use walkdir::WalkDir;
 use workloads::Scenario;
@@ -23,16 +25,17 @@ use crate::program::sandbox_policy::{COMMAND_DIRS, command_dir, granted_paths, i
 use crate::program::{Grant, Program, Settings};
 
 /// The project of a test command. All paths are canonical.
-#[derive(Default)]
+#[derive(Default, Serialize, Deserialize)]
 pub(super) struct Checkout {
-    top: PathBuf,
+    pub(super) top: PathBuf,
     /// The entries that are not simply copied.
     placements: BTreeMap<PathBuf, Placement>,
     /// The secrets, repositories and results.
     private_paths: Vec<PathBuf>,
     /// The paths of `--sandbox-read`.
-    granted_paths: Vec<PathBuf>,
-    package_managers: BTreeSet<PackageManager>,
+    pub(super) granted_paths: Vec<PathBuf>,
+    /// The directory of each tool that the project's manifests name.
+    pub(super) downloads: BTreeMap<PackageManager, PathBuf>,
 }
 
 impl Checkout {
@@ -51,6 +54,7 @@ impl Checkout {
             ..Self::default()
         };
 
+        let mut managers = BTreeSet::<PackageManager>::new();
         let mut walk = WalkDir::new(&top).min_depth(1).into_iter();
         while let Some(entry) = walk.next() {
             // The copy reports what cannot be read.
@@ -82,9 +86,13 @@ impl Checkout {
                     walk.skip_current_dir();
                 }
             } else if !settings.trust.is_graded() {
-                checkout
-                    .package_managers
-                    .extend(PackageManager::of_manifest(entry.file_name()));
+                managers.extend(PackageManager::of_manifest(entry.file_name()));
+            }
+        }
+
+        for manager in managers {
+            if let Some(dir) = manager.directory(settings) {
+                checkout.downloads.insert(manager, dir);
             }
         }
         Ok(checkout)
@@ -135,16 +143,14 @@ impl Checkout {
     /// Fills the directory of a run from the project, or from the copy in which it was `built`.
     pub(super) fn stage(&self, built: Option<&Path>, to: &Path) -> io::Result<()> {
         match built {
-            Some(dir) => copy_with_times(dir, to, &|path, _| {
-                if path.ends_with(TESTS_DIR) {
-                    Placement::Link
-                } else {
-                    Placement::Copy
-                }
-            })?,
+            Some(dir) => copy_with_times(dir, to, &|path, _| place_build_output(path))?,
             None => self.copy_to(to)?,
         }
+        self.create_command_dirs(to)
+    }
 
+    /// Creates the home and temporary directories of the command in the directory of a run.
+    pub(super) fn create_command_dirs(&self, to: &Path) -> io::Result<()> {
         let handle = UntrustedDir::open(to)?;
         for (_, name) in COMMAND_DIRS {
             handle.create_dir_all(command_dir("".as_ref(), name))?;
@@ -166,8 +172,8 @@ impl Checkout {
         Ok(())
     }
 
-    /// Lets the command, or a step that builds it, read all that its copy refers to.
-    pub(super) fn expose_to(&self, program: &mut Program, settings: &Settings) {
+    /// Lets the command, or a step that builds it, read all that its copy or its layers refer to.
+    pub(super) fn expose_to(&self, program: &mut Program, has_layers: bool) {
         program.is_test_command = true;
         if is_shared(&self.top) {
             program
@@ -179,9 +185,20 @@ impl Checkout {
         program
             .grants
             .extend(self.private_paths.iter().cloned().map(Grant::Hidden));
-        for manager in &self.package_managers {
-            manager.expose_downloads(program, settings);
+        for (manager, dir) in &self.downloads {
+            if has_layers || !manager.needs_layers() {
+                manager.expose_downloads(dir, program);
+            }
         }
+    }
+}
+
+/// Returns the form in which a run gets an entry of the directory in which its tests were built.
+pub(super) fn place_build_output(path: &Path) -> Placement {
+    if path.ends_with(TESTS_DIR) {
+        Placement::Link
+    } else {
+        Placement::Copy
     }
 }
 
@@ -200,12 +217,18 @@ fn is_replaced_test(relative: &Path, given_files: &[String]) -> bool {
             .any(|given| given.ends_with(SUFFIX) && is_sibling(given))
 }
 
+/// Returns whether `dir` is a virtual environment or a directory of gems.
+pub(super) fn is_environment(dir: &Path) -> bool {
+    let has = |name| lookup::exists(dir.join(name));
+    has("pyvenv.cfg") || has("conda-meta") || (has("specifications") && has("gems"))
+}
+
 fn place_directory(dir: &Path, command: &[String]) -> Placement {
     let has = |name| lookup::exists(dir.join(name));
     // Tools write caches to `node_modules`, so only its packages are linked.
     let is_node_package = dir.iter().any(|name| name == "node_modules")
         && (dir.ends_with(".pnpm") || has("package.json"));
-    if is_node_package || has("pyvenv.cfg") || (has("specifications") && has("gems")) {
+    if is_node_package || is_environment(dir) {
         return Placement::Link;
     }
 

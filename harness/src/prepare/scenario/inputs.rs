@@ -50,6 +50,7 @@ pub(super) fn cache_key(
         files,
         format_flags(programs.settings),
         root == Root::Project,
+        programs.has_layers,
     ));
     fingerprint.add_environment();
 

@@ -8,7 +8,7 @@
 //! - `programs`: turns the commands of the scenario into programs.
 //! - `bytecode`: compiles Python files in advance.
 //! - `go`: builds the program of `go run` in advance.
-//! - `checkout`, `downloads`: the files that a project's own test command sees.
+//! - `checkout`, `layers`, `downloads`: the files that a project's own test command sees.
 //! - `test_build`: builds the tests of Go and Cargo in advance.
 //! - `packages`: finds installed programs.
 //! - `shipped`: the read-only files that the scenario brings for its own processes.
@@ -21,6 +21,7 @@ mod checkout;
 mod downloads;
 mod go;
 mod inputs;
+mod layers;
 mod packages;
 mod programs;
 mod shipped;
@@ -38,11 +39,13 @@ use std::path::{Path, PathBuf};
 use engine::Setup;
 use results::document::StopReason;
 use sandbox::lookup;
+use vtime::Layer;
 use workloads::Scenario;
 use workloads::event::{Problem, Symptom};
 use workloads::scenario::Layout;
 
 use crate::prepare::copy_tree;
+use crate::program::settings::ProjectFact;
 use crate::program::{Grant, Program, Settings};
 use crate::supervisor::ClockMode;
 use crate::supervisor::cancellation::Cancellation;
@@ -128,6 +131,8 @@ pub(crate) struct Installation {
     pub(crate) upgrades: BTreeMap<usize, Program>,
     pub(crate) setup: Setup,
     pub(crate) staged: StagedFiles,
+    /// The views that a test command has in place of a copy.
+    pub(crate) layers: Vec<Layer>,
 }
 
 /// The result of everything that a scenario does before its processes start.
@@ -137,6 +142,8 @@ pub(crate) struct Preparation<'a> {
     roots: BTreeMap<Root, Option<BuiltTree>>,
     failed_step: Option<FailedStep>,
     bytecode: Bytecode,
+    /// The fingerprint of the project, if a step depends on it.
+    project_hash: Option<String>,
 }
 
 impl<'a> Preparation<'a> {
@@ -160,14 +167,17 @@ impl<'a> Preparation<'a> {
         let mut programs = Programs::new(scenario, layout, given, settings);
         programs.detects_races = detects_races;
         programs
-            .scan_checkout()
+            .scan_checkout(clock)
             .map_err(|source| programs.copy_error(source))?;
         let mut roots: BTreeMap<_, _> = layout
             .hosts()
             .map(|host| (Root::of_host(layout, host), None))
             .collect();
 
-        let project_hash = OnceCell::new();
+        let project_hash = match settings.sources.shared::<String>(ProjectFact::Hash) {
+            Some(hash) => OnceCell::from(hash),
+            None => OnceCell::new(),
+        };
         let mut failed_step = None;
         for (root, tree) in &mut roots {
             let result = build::build(&programs, *root, clock, &project_hash, stop).await;
@@ -181,7 +191,9 @@ impl<'a> Preparation<'a> {
         }
 
         let mut bytecode = Bytecode::default();
-        if let Some(project) = programs.project()
+        if let Some(shared) = settings.sources.shared(ProjectFact::Bytecode) {
+            bytecode = shared;
+        } else if let Some(project) = programs.project()
             && failed_step.is_none()
             && clock != ClockMode::Real
         {
@@ -200,7 +212,25 @@ impl<'a> Preparation<'a> {
             roots,
             bytecode,
             failed_step,
+            project_hash: project_hash.into_inner(),
         })
+    }
+
+    /// Lets further seeds of a test command reuse what it took a walk of the project to find out.
+    pub(crate) fn share_facts(&self) {
+        let is_built = self.roots.values().flatten().all(|tree| tree.is_complete);
+        if !is_built || self.failed_step.is_some() {
+            return;
+        }
+
+        let sources = &self.programs.settings.sources;
+        if let Some(checkout) = &self.programs.checkout {
+            sources.share(ProjectFact::Checkout, checkout);
+        }
+        if let Some(hash) = &self.project_hash {
+            sources.share(ProjectFact::Hash, hash);
+        }
+        sources.share(ProjectFact::Bytecode, &self.bytecode);
     }
 
     /// Returns whether a step has reported an error, even if the machine may be its cause.
@@ -245,13 +275,19 @@ impl<'a> Preparation<'a> {
 
         let mut staged = StagedFiles::default();
         let mut linked_dirs = Vec::new();
+        let mut layers = Vec::new();
+        let copy_error = |source| self.programs.copy_error(source);
         for (root, tree) in &self.roots {
             let first_host = root.hosts(layout).next().expect("a root has a host");
             let dir = &host_dirs[first_host];
             let output = tree.as_ref().map(|tree| &tree.output);
-            let links = staging::stage(&self.programs, *root, output, dir, &mut staged)
-                .map_err(|source| self.programs.copy_error(source))?;
-            linked_dirs.extend(links);
+            if self.programs.has_layers {
+                layers = staging::stage_layers(&self.programs, output, dir, &mut staged)
+                    .map_err(copy_error)?;
+            } else {
+                let links = staging::stage(&self.programs, *root, output, dir, &mut staged);
+                linked_dirs.extend(links.map_err(copy_error)?);
+            }
 
             if let Some(tree) = tree {
                 copy_tree(&tree.logs_dir, nodes_dir)?;
@@ -264,6 +300,7 @@ impl<'a> Preparation<'a> {
             upgrades: BTreeMap::new(),
             setup: Setup::Ready,
             staged,
+            layers,
         };
         if layout.has_network {
             self.install_programs(&mut installation, machine, &linked_dirs)?;
@@ -324,8 +361,12 @@ impl<'a> Preparation<'a> {
     fn into_setup(self, host_dirs: &[PathBuf]) -> Setup {
         let mut failures = Vec::new();
         for (index, process) in self.programs.layout.processes.iter().enumerate() {
+            let root = match &self.programs.checkout {
+                Some(checkout) if self.programs.has_layers => &checkout.top,
+                _ => &host_dirs[process.host],
+            };
             if let Some(dir) = &process.dir
-                && !lookup::is_dir(host_dirs[process.host].join(dir))
+                && !lookup::is_dir(root.join(dir))
             {
                 failures.push((index, Problem::NoProgram, Symptom::NoDirectory(dir.clone())));
             }

@@ -15,8 +15,10 @@ use super::packages::{find_command, search_dirs};
 use super::shipped::ShippedFiles;
 use super::test_build::{self, TestTool};
 use super::{InstallError, Machine, Root, go};
-use crate::program::sandbox_policy::{COMMAND_DIRS, command_dir};
+use crate::program::sandbox_policy::{COMMAND_DIRS, command_dir, is_shared};
+use crate::program::settings::ProjectFact;
 use crate::program::{Grant, Program, Settings};
+use crate::supervisor::ClockMode;
 
 /// One of the two commands of a process.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -36,6 +38,8 @@ pub(super) struct Programs<'a> {
     pub(super) detects_races: bool,
     /// The project, if the scenario is its own test command.
     pub(super) checkout: Option<Checkout>,
+    /// Whether the command gets a view of `checkout` instead of a copy.
+    pub(super) has_layers: bool,
 }
 
 impl<'a> Programs<'a> {
@@ -52,23 +56,33 @@ impl<'a> Programs<'a> {
             given,
             detects_races: false,
             checkout: None,
+            has_layers: false,
         }
     }
 
-    /// Sets `checkout`.
-    pub(super) fn scan_checkout(&mut self) -> io::Result<()> {
-        if let Some(process) = self.scenario.test_command()
-            && let Some(project) = self.project()
-        {
-            let files = Vec::from_iter(self.files(Root::Project).into_keys());
-            self.checkout = Some(Checkout::scan(
+    /// Sets `checkout` and `has_layers`.
+    pub(super) fn scan_checkout(&mut self, clock: ClockMode) -> io::Result<()> {
+        let Some((process, project)) = self.scenario.test_command().zip(self.project()) else {
+            return Ok(());
+        };
+        let files = Vec::from_iter(self.files(Root::Project).into_keys());
+        let checkout = match self.settings.sources.shared(ProjectFact::Checkout) {
+            Some(checkout) => checkout,
+            None => Checkout::scan(
                 project,
                 &process.command,
                 self.scenario,
                 &files,
                 self.settings,
-            )?);
-        }
+            )?,
+        };
+
+        // A grade must not depend on a path, and a directory such as `/tmp` holds the run itself.
+        self.has_layers = clock.is_virtual()
+            && !self.settings.trust.is_graded()
+            && !is_shared(&checkout.top)
+            && files.is_empty();
+        self.checkout = Some(checkout);
         Ok(())
     }
 
@@ -268,7 +282,11 @@ impl<'a> Programs<'a> {
         {
             let tool = TestTool::of_command(&table.command);
             program = test_build::run_program(program, tool, table.test.as_deref(), root);
-            checkout.expose_to(&mut program, self.settings);
+            checkout.expose_to(&mut program, self.has_layers);
+            if self.has_layers {
+                checkout
+                    .configure_wrappers(&mut program, spec.dir.as_deref().unwrap_or(".").as_ref());
+            }
             for (variable, name) in COMMAND_DIRS {
                 let dir = command_dir(root, name).display().to_string();
                 program.env.insert(0, (variable.to_owned(), dir));

@@ -15,8 +15,8 @@ const CHUNK_BYTES: u64 = 64 << 10;
 /// Contents decide whether a file has changed, because the tracer rewrites the times of files.
 #[derive(Default)]
 pub(crate) struct StagedFiles {
-    /// The original of each directory that is a copy.
-    originals: BTreeMap<PathBuf, UntrustedDir>,
+    /// Each directory that has copies, with that of their originals.
+    copies: Vec<(PathBuf, UntrustedDir)>,
     /// The contents of the scenario's own files.
     texts: BTreeMap<PathBuf, String>,
     /// The files that a copy lacks, because the programs must create them.
@@ -25,8 +25,8 @@ pub(crate) struct StagedFiles {
 
 impl StagedFiles {
     pub(super) fn add_copy(&mut self, copy: &Path, original: &Path) -> io::Result<()> {
-        self.originals
-            .insert(copy.to_owned(), UntrustedDir::open(original)?);
+        self.copies
+            .push((copy.to_owned(), UntrustedDir::open(original)?));
         Ok(())
     }
 
@@ -47,16 +47,15 @@ impl StagedFiles {
         }
         if let Some(text) = self.texts.get(path) {
             let file = open_regular_file(path, text.len() as u64);
-            return file.and_then(io::read_to_string).is_ok_and(|found| found == *text);
+            return file
+                .and_then(io::read_to_string)
+                .is_ok_and(|found| found == *text);
         }
 
-        for dir in path.ancestors() {
-            if let Some(original) = self.originals.get(dir) {
-                let name = path.strip_prefix(dir).expect("it is an ancestor");
-                return is_copy(path, original, name).unwrap_or(false);
-            }
-        }
-        false
+        self.copies.iter().any(|(dir, originals)| {
+            path.strip_prefix(dir)
+                .is_ok_and(|name| is_copy(path, originals, name).unwrap_or(false))
+        })
     }
 }
 

@@ -7,6 +7,7 @@ use std::{fs, io};
 
 use results::untrusted::UntrustedDir;
 use sandbox::lookup;
+use vtime::Layer;
 use workloads::Scenario;
 use workloads::scenario::CheckTarget;
 
@@ -46,7 +47,10 @@ pub(super) fn stage(
         None => linked_dirs = copy_root(from, to)?,
     }
     if let Some(from) = from {
-        for dir in copies(programs.scenario).into_iter().map(|copy| to.join(copy)) {
+        for dir in copies(programs.scenario)
+            .into_iter()
+            .map(|copy| to.join(copy))
+        {
             staged.add_copy(&dir, from)?;
         }
         staged.add_copy(to, from)?;
@@ -86,6 +90,21 @@ pub(super) fn stage(
     write_files(programs, root, &files, to)?;
     staged.add_texts(to, files);
     Ok(linked_dirs)
+}
+
+/// Prepares `to` for a test command that has layers, and returns them.
+pub(super) fn stage_layers(
+    programs: &Programs<'_>,
+    built: Option<&BuildOutput>,
+    to: &Path,
+    staged: &mut StagedFiles,
+) -> io::Result<Vec<Layer>> {
+    let checkout = programs.checkout.as_ref().expect("layers show a checkout");
+    let built = built.map(|output| output.dir.as_path());
+    for original in built.into_iter().chain([&*checkout.top]) {
+        staged.add_copy(to, original)?;
+    }
+    checkout.stage_layers(built, to, programs.settings)
 }
 
 /// Copies `from`, if there is one. Links to its virtual environments, and returns their paths.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use sandbox::lookup;
-use vtime::{HIDDEN_PREFIX, PathAliases};
+use vtime::{HIDDEN_PREFIX, Layer, PathAliases};
 
 use super::env_vars::runtime_dirs;
 use super::files::{installation_root, is_shared, real_path, submission_root};
@@ -16,10 +16,11 @@ use crate::program::{Grant, Program, Settings};
 pub(crate) const COMMAND_DIRS: [(&str, &str); 2] = [("HOME", "home"), ("TMPDIR", "tmp")];
 
 /// Returns the names for the directory that contains the nodes' own, and for the directories of
-/// `programs`, whose paths are absolute.
+/// `programs`, whose paths are absolute. `layers` keep their own paths.
 pub(crate) fn path_aliases<'a>(
     nodes_dir: &Path,
     programs: impl Iterator<Item = &'a Program>,
+    layers: &[Layer],
     settings: &Settings,
 ) -> PathAliases {
     let cwd = original_cwd(settings).filter(|dir| !is_shared(dir));
@@ -33,6 +34,11 @@ pub(crate) fn path_aliases<'a>(
     let mut aliases = PathAliases::new(&real_path(nodes_dir));
     // These entries differ between the checkouts of a program.
     aliases.is_unlisted = Some(|path, is_dir| !classify(path, is_dir).is_significant());
+
+    for layer in layers {
+        aliases.add_layer(layer);
+        paths.retain(|path| !path.starts_with(&layer.lower) && !path.starts_with(&layer.upper));
+    }
 
     let mut known_paths = BTreeSet::new();
     for path in &paths {

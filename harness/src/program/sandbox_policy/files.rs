@@ -106,6 +106,9 @@ pub(super) fn build_view(program: &Program, nodes_dir: &Path, settings: &Setting
     }
 
     add_program(&mut view, program, settings);
+    if program.is_test_command && !settings.trust.is_graded() {
+        add_linked_tools(&mut view, settings);
+    }
     if program.dir.is_some() {
         view.set_access(Access::Read, ["/etc/resolv.conf"]);
     }
@@ -118,6 +121,27 @@ pub(super) fn build_view(program: &Program, nodes_dir: &Path, settings: &Setting
         view.set_access(Access::Hidden, super::grading::installed_binaries(settings));
     }
     view
+}
+
+/// Exposes the tools to which the user's directories in `PATH` link, as installed by pipx or
+/// `uv tool`. A Makefile may start any of them.
+fn add_linked_tools(view: &mut View, settings: &Settings) {
+    let path = env_var("PATH", settings).unwrap_or_default();
+    let home = env::home_dir().unwrap_or_default();
+    // The links of a project's own environment grant nothing.
+    let user_dirs = [home.join(".local/bin"), home.join("bin")];
+    for dir in env::split_paths(&path).filter(|dir| user_dirs.contains(dir)) {
+        for entry in dir_entries(&dir) {
+            let tool = real_path(&entry.path());
+            if let Some(root) = tool.parent().and_then(installation_root) {
+                view.set_access(Access::Read, [root]);
+                add_python_parts(view, root, settings);
+            }
+            if lookup::is_file(&tool) {
+                view.set_access(Access::Read, [entry.path()]);
+            }
+        }
+    }
 }
 
 /// Exposes the folder and the grants of a program.

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::Program;
 use super::environment::RecordedVariables;
 use super::sandbox_policy::{SandboxFlags, Trust};
-pub(crate) use sources::{Fact, Sources};
+pub(crate) use sources::{Fact, ProjectFact, Sources};
 
 /// The secret from which the tags of a user's runs are computed.
 pub(crate) type SecretKey = [u8; blake3::KEY_LEN];
@@ -37,6 +37,8 @@ pub struct Settings {
     pub(crate) trust: Trust,
     /// The variables that replace those of this process.
     variables: Option<RecordedVariables>,
+    /// The path at which the test command of a recorded run saw its project.
+    pub(crate) project_path: Option<PathBuf>,
     /// The `PATH` of the parent with its shims resolved, which saves a worker that work.
     pub(crate) search_path: Option<OsString>,
     /// The files that the user has named.
@@ -91,6 +93,7 @@ impl Settings {
             hidden: Vec::new(),
             trust: Trust::Own,
             variables: None,
+            project_path: None,
             search_path: None,
             sources: Sources::default(),
             worker: None,

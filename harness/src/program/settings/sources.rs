@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use sandbox::lookup;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// A fact about a file.
@@ -22,6 +23,19 @@ pub(crate) enum Fact {
     Location,
 }
 
+/// A fact about the project of a test command that takes a walk of all its files.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum ProjectFact {
+    /// Its private files, packages and manifests.
+    Checkout,
+    /// The fingerprint from which its tests were built.
+    Hash,
+    /// The directories with its Python bytecode.
+    Bytecode,
+    /// The fingerprints of the files that a compiler reads.
+    CompiledSources,
+}
+
 /// The definitions that a command has loaded. Its clones share them.
 #[derive(Clone, Default)]
 pub(crate) struct Sources(Arc<Mutex<Loaded>>);
@@ -31,6 +45,8 @@ struct Loaded {
     files: BTreeMap<PathBuf, BTreeMap<Fact, String>>,
     /// The absolute paths of the custom models that the files name.
     models: BTreeSet<String>,
+    /// The JSON of each fact that all seeds of a test command share.
+    project: BTreeMap<ProjectFact, String>,
 }
 
 impl Sources {
@@ -87,6 +103,19 @@ impl Sources {
     /// Returns the paths of [`Self::add_model`].
     pub(crate) fn models(&self) -> BTreeSet<String> {
         self.lock().models.clone()
+    }
+
+    /// Saves all later runs of this command, which must be seeds of one test, from finding `fact`.
+    pub(crate) fn share(&self, fact: ProjectFact, value: &impl Serialize) {
+        // JSON cannot hold a path that is not UTF-8.
+        if let Ok(json) = serde_json::to_string(value) {
+            self.lock().project.insert(fact, json);
+        }
+    }
+
+    /// Returns the value from [`Self::share`], if there is one.
+    pub(crate) fn shared<T: DeserializeOwned>(&self, fact: ProjectFact) -> Option<T> {
+        serde_json::from_str(self.lock().project.get(&fact)?).ok()
     }
 
     fn lock(&self) -> MutexGuard<'_, Loaded> {

@@ -17,13 +17,15 @@ use crate::prepare::scenario::TESTS_DIR;
 use crate::prepare::{OUTPUT_DIR, compiled_sources};
 use crate::program::fingerprint::{ReadBudget, binary_hash, hash_file, shell_words};
 use crate::program::sandbox_policy::{SandboxFactory, is_installed, submission_root};
+use crate::program::settings::ProjectFact;
 use crate::program::{Program, Settings, program_argv, shebang_interpreters};
 
 /// Maximum number of scripts in a chain of interpreters, as in the kernel.
 const MAX_INTERPRETERS: usize = 5;
 
 /// The directories of a project whose files are installed or generated.
-const PACKAGE_DIRS: [&str; 5] = [
+const PACKAGE_DIRS: [&str; 6] = [
+    ".git",
     "site-packages",
     "node_modules",
     "__pycache__",
@@ -75,7 +77,14 @@ fn has_component(path: &Path, name: &str) -> bool {
 }
 
 /// Returns the fingerprints of the sources that the program or the project was compiled from.
-pub(super) fn compiled_files(program: &Program, settings: &Settings) -> BTreeMap<String, String> {
+pub(in crate::run) fn compiled_files(
+    program: &Program,
+    settings: &Settings,
+) -> BTreeMap<String, String> {
+    if let Some(fingerprints) = settings.sources.shared(ProjectFact::CompiledSources) {
+        return fingerprints;
+    }
+
     let argv = program_argv(program);
     let build_root = argv
         .iter()
@@ -131,7 +140,10 @@ pub(in crate::run) fn add_opened_files(
                 spec.settings,
             )
         }),
-        project_copy: Path::new(NODES_ROOT).join(PROGRAMS_DIR),
+        project_copy: match spec.layers.first() {
+            Some(layer) => layer.path.clone(),
+            None => Path::new(NODES_ROOT).join(PROGRAMS_DIR),
+        },
         project: project.and_then(|dir| dir.canonicalize().ok()),
         program_files: &document.program,
     };
@@ -157,8 +169,10 @@ pub(in crate::run) fn add_opened_files(
         };
 
         let name = file.name.display().to_string();
-        let is_library =
-            is_package_file(&file.name) || (visible_path == path && is_system_file(path));
+        let mut package_layers = spec.layers.iter().skip(1);
+        let is_library = is_package_file(&file.name)
+            || package_layers.any(|layer| path.starts_with(&layer.lower))
+            || (visible_path == path && is_system_file(path));
         if is_library {
             document.libraries.insert(name, hash);
         } else {

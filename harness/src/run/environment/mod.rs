@@ -12,7 +12,7 @@ use results::document::{BuildInfo, EnvironmentDocument};
 
 use crate::program::sandbox_policy::recorded_environment;
 use crate::program::{Program, Settings};
-pub(super) use files::add_opened_files;
+pub(super) use files::{add_opened_files, compiled_files};
 
 /// The parts of the environment that depend on how the nodes are run.
 #[derive(Debug, Clone, Copy)]
@@ -29,10 +29,7 @@ pub struct NodeEnvironment<'a> {
 
 /// Captures the environment of a run in real time.
 #[must_use]
-pub fn capture_real_time(
-    program: &Program,
-    settings: &Settings,
-) -> EnvironmentDocument {
+pub fn capture_real_time(program: &Program, settings: &Settings) -> EnvironmentDocument {
     let cpus = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let nodes = NodeEnvironment {
         clock: "real",
@@ -84,9 +81,10 @@ pub fn capture(
         rights: machine::privileges(settings),
         directory: nodes.directory.to_string_lossy().into_owned(),
         program: files::program_files(&program.to_absolute(nodes.directory, settings), settings),
-        sources: files::compiled_files(&program.to_absolute(nodes.directory, settings), settings),
+        sources: compiled_files(&program.to_absolute(nodes.directory, settings), settings),
         libraries: BTreeMap::new(),
         aliases: BTreeMap::new(),
+        project_path: None,
         parent_dir: None,
         auth_tag: None,
         variables: nodes.variables.clone(),

@@ -203,6 +203,7 @@ fn spec_for<'a>(
         script: Some(case),
         host_dirs: Vec::new(),
         upgrades: BTreeMap::new(),
+        layers: Vec::new(),
         setup: Setup::Ready,
     })
 }

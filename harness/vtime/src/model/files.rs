@@ -75,6 +75,7 @@ pub(crate) struct VirtualMetadata {
     pub(crate) inode: u64,
     pub(crate) created_ns: i128,
     pub(crate) modified_ns: i128,
+    pub(crate) changed_ns: i128,
 }
 
 /// The files that programs have observed.
@@ -137,8 +138,15 @@ impl FileTable {
             inode: inode_number(path, generation),
             created_ns: modified_ns,
             modified_ns,
+            changed_ns: modified_ns,
         };
         self.entries.insert(host.key, (host, reported));
+    }
+
+    /// Records the metadata of a file from before the run, which programs find at `path`.
+    pub(crate) fn insert_known(&mut self, host: HostMetadata, path: &str, seen: VirtualMetadata) {
+        self.generations.entry(path.to_owned()).or_insert(1);
+        self.entries.entry(host.key).or_insert((host, seen));
     }
 
     /// Counts a new file at `path`, and returns the number of earlier ones.
@@ -165,6 +173,7 @@ impl FileTable {
             } else {
                 host.modified_ns
             };
+            reported.changed_ns = reported.modified_ns;
         }
         *last = host;
         *reported

@@ -15,7 +15,9 @@ use crate::aliases::PathAliases;
 use crate::command::{Command, Error, TimeNs};
 use crate::failure::Failure;
 use crate::host::Host;
+use crate::layer::Layer;
 use crate::model::determinism::{Determinism, Diagnostics};
+use crate::overlay::{Intent, Usage};
 use crate::sys::watchdog::{TICK_MS, process_cpu_ticks};
 
 /// Nodes and their resources.
@@ -208,6 +210,27 @@ impl World {
     /// Sets the names of directories. Call this before starting a node.
     pub fn set_aliases(&mut self, aliases: PathAliases) {
         self.files.set_aliases(aliases);
+    }
+
+    /// Gives programs a private, writable view of a directory. Call this before starting a node,
+    /// and add the layer to the aliases too. Later upper directories must be inside the first.
+    ///
+    /// # Errors
+    /// Fails if the upper directory cannot be read.
+    pub fn add_layer(&mut self, layer: Layer) -> std::io::Result<()> {
+        self.files.overlay.get_mut().add(layer)
+    }
+
+    /// Creates `path` in an upper directory, as a node needs for its directory and its executable.
+    ///
+    /// # Errors
+    /// Fails if a file cannot be copied, but not if the original is missing.
+    pub fn copy_up(&mut self, path: &std::path::Path) -> std::io::Result<()> {
+        let usage = Usage {
+            intent: Intent::Change,
+            follows_link: true,
+        };
+        self.files.overlay.get_mut().resolve(path, usage).map(drop)
     }
 
     /// Returns the names of directories.

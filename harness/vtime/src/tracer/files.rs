@@ -1,5 +1,6 @@
 //! The names under which programs see their directories, and the files that they have used.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -9,6 +10,7 @@ use crate::command::TimeNs;
 use crate::host_time::host_time_ns;
 use crate::model::files::FileTable;
 use crate::model::footprint::{Footprint, total_bytes};
+use crate::overlay::Overlay;
 use crate::stubs::StubDir;
 
 /// The maximum number of paths in [`FileView::opened_files`].
@@ -32,6 +34,8 @@ pub(crate) struct FileView {
     pub(super) has_watcher: bool,
     /// See `World::used_paths`.
     pub(super) used_paths: BTreeMap<OsString, bool>,
+    /// The layers. Reading the arguments of a call is enough to copy a file.
+    pub(super) overlay: RefCell<Overlay>,
     aliases: PathAliases,
     opened_files: BTreeSet<PathBuf>,
     created_at_ns: i128,
@@ -46,6 +50,7 @@ impl FileView {
             first_change_ns: 0,
             has_watcher: false,
             used_paths: BTreeMap::new(),
+            overlay: RefCell::default(),
             aliases: PathAliases::default(),
             opened_files: BTreeSet::new(),
             created_at_ns: host_time_ns(),
@@ -99,7 +104,7 @@ impl FileView {
     /// Returns a name for a real path, or for a link target such as `pipe:[123]`, that is the same
     /// in every run.
     pub(super) fn visible_name(&self, real: &[u8]) -> String {
-        let aliased = self.aliases.visible_path(real);
+        let aliased = self.aliases.fixed_path(real);
         let path = String::from_utf8_lossy(aliased.as_deref().unwrap_or(real));
 
         if path.starts_with("/proc/") || self.stubs.contains(&path) {

@@ -69,21 +69,25 @@ pub(super) fn getdents(world: &mut World, call: &Syscall) -> SyscallAction {
         return fail_with(libc::EBADF);
     };
 
+    let real_dir = Path::new(OsStr::from_bytes(&target));
     let omits = world.aliases().is_unlisted;
     let is_program = Volume::of_path(&path) == Volume::Program;
     let is_unlisted = |entry: &Entry| {
         if !is_program {
             return entry.name == NODE_SHM_DIR.as_bytes();
         }
-        let real_path = Path::new(OsStr::from_bytes(&target)).join(OsStr::from_bytes(&entry.name));
+        let real_path = real_dir.join(OsStr::from_bytes(&entry.name));
         omits.is_some_and(|omits| omits(&real_path, entry.kind == libc::DT_DIR))
     };
 
     let snapshot = world.thread_process_mut(call.thread).listings.remove(&fd);
     let records = match snapshot {
         Some(records) if start > 0 => records,
-        _ => match read_records(&call.fd_link(fd), &path, ids, is_unlisted) {
-            Ok(records) => records,
+        _ => match read_entries(world, &call.fd_link(fd), real_dir, ids) {
+            Ok(mut entries) => {
+                entries.retain(|entry| !is_unlisted(entry));
+                encode_entries(&entries, &path)
+            }
             Err(error) => return fail_with(error.raw_os_error().unwrap_or(libc::EIO)),
         },
     };
@@ -106,15 +110,15 @@ pub(super) fn getdents(world: &mut World, call: &Syscall) -> SyscallAction {
     }
 }
 
-/// Returns a `struct linux_dirent64` for each entry of `dir`, which programs see at `path`.
-/// In `/proc`, `ids` replaces the entries.
-fn read_records(
-    dir: &Path,
-    path: &str,
+/// Returns the sorted entries of `real_dir`, which the tracer reaches through `link`. In `/proc`,
+/// `ids` replaces them.
+fn read_entries(
+    world: &World,
+    link: &Path,
+    real_dir: &Path,
     ids: Option<Vec<i32>>,
-    is_unlisted: impl Fn(&Entry) -> bool,
-) -> io::Result<Vec<Vec<u8>>> {
-    let listing = fs::read_dir(dir)?;
+) -> io::Result<Vec<Entry>> {
+    let listing = fs::read_dir(link)?;
     let mut entries = Vec::new();
     if let Some(ids) = ids {
         for id in ids {
@@ -125,21 +129,29 @@ fn read_records(
             let entry = entry?;
             let name = entry.file_name().into_vec();
             let kind = entry.file_type().map_or(libc::DT_UNKNOWN, entry_type);
-            let entry = Entry { name, kind };
-            if !is_unlisted(&entry) && !entry.name.starts_with(HIDDEN_PREFIX.as_bytes()) {
-                entries.push(entry);
-            }
+            entries.push(Entry { name, kind });
         }
     }
-    entries.sort_unstable();
+    for (name, kind) in world.files.overlay.borrow().missing_entries(real_dir)? {
+        let name = name.into_vec();
+        let kind = entry_type(kind);
+        entries.push(Entry { name, kind });
+    }
 
+    entries.retain(|entry| !entry.name.starts_with(HIDDEN_PREFIX.as_bytes()));
+    entries.sort_unstable();
+    entries.dedup();
+    Ok(entries)
+}
+
+/// Returns a `struct linux_dirent64` for each entry of the directory that programs see at `path`.
+fn encode_entries(entries: &[Entry], path: &str) -> Vec<Vec<u8>> {
     let dots = [Entry::directory("."), Entry::directory("..")];
-    let records = dots
-        .iter()
-        .chain(&entries)
+    dots.iter()
+        .chain(entries)
         .enumerate()
-        .map(|(index, entry)| entry.encode(path, index as u64 + 1));
-    Ok(records.collect())
+        .map(|(index, entry)| entry.encode(path, index as u64 + 1))
+        .collect()
 }
 
 /// Returns the number of leading records that fit in `capacity` bytes.

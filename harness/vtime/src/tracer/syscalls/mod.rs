@@ -24,6 +24,7 @@ mod hooks;
 mod host;
 pub(crate) mod injected_io;
 mod ipc;
+mod layers;
 mod metadata;
 mod multiplex;
 mod net;

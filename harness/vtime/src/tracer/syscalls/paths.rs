@@ -10,7 +10,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use super::fd_probe::socket_inode;
-use super::{Syscall, SyscallAction, fail_with, procfs};
+use super::{Syscall, SyscallAction, fail_with, layers, procfs};
 use crate::image::page::PATH_ADDRESSES;
 use crate::model::files::NODE_SHM_DIR;
 use crate::tracer::World;
@@ -164,7 +164,13 @@ pub(super) fn write_path(call: &Syscall, address: u64, path: &[u8]) -> bool {
     path.len() < MAX_PATH_BYTES && call.memory.write(address, &[path, &[0]].concat())
 }
 
+/// Returns the path that the kernel must get in place of `path`, or `None` if they are the same.
 fn real_path(world: &World, call: &Syscall, arg: PathArg, path: &[u8]) -> Option<Vec<u8>> {
+    let real = resolve_alias(world, call, arg, path);
+    layers::prepare(world, call, arg, real.as_deref().unwrap_or(path)).or(real)
+}
+
+fn resolve_alias(world: &World, call: &Syscall, arg: PathArg, path: &[u8]) -> Option<Vec<u8>> {
     if let Some(real) = private_path(world, call, path) {
         return Some(real);
     }
@@ -187,6 +193,9 @@ fn real_path(world: &World, call: &Syscall, arg: PathArg, path: &[u8]) -> Option
     // A relative path that climbs to the root counts the components of the visible directory.
     if path.starts_with(b"../") {
         let start = base()?;
+        if world.files.overlay.borrow().is_writable(&start) {
+            return None;
+        }
         let visible_start = world.files.visible_name(start.as_os_str().as_bytes());
         let depth = visible_start.matches('/').count();
         let climb = b"../".repeat(depth);
@@ -209,7 +218,8 @@ fn private_path(world: &World, call: &Syscall, path: &[u8]) -> Option<Vec<u8>> {
     let (dir, rest) = split_tmp_dir(path)?;
     let shared_entries = node.tmp_entries.as_ref()?;
     let given = Path::new(OsStr::from_bytes(path));
-    if shared_entries.iter().any(|entry| given.starts_with(entry)) {
+    let is_shared = shared_entries.iter().any(|entry| given.starts_with(entry));
+    if is_shared || world.aliases().real_path(path).is_some() {
         return None;
     }
 

@@ -1,5 +1,6 @@
 //! Virtualizes file metadata: owners, devices, inode numbers, timestamps and disk space.
 
+mod known_files;
 mod location;
 
 use std::fs;
@@ -403,7 +404,7 @@ fn write_virtual_fields(
     let accessed_ns = accessed_ns.unwrap_or(seen.modified_ns);
     write_time_ns(buffer, layout.atime, accessed_ns);
     write_time_ns(buffer, layout.mtime, seen.modified_ns);
-    write_time_ns(buffer, layout.ctime, seen.modified_ns);
+    write_time_ns(buffer, layout.ctime, seen.changed_ns);
     if let Some(btime) = layout.btime {
         write_time_ns(buffer, btime, seen.created_ns);
         // The fields after the device, such as the mount ID, are reported as absent.
@@ -437,6 +438,7 @@ fn observe(
         };
     }
 
+    known_files::register(&mut world.files);
     if !world.files.table.contains(real.key) {
         let name = if is_program_path {
             given.into_owned()
@@ -444,7 +446,10 @@ fn observe(
             let path = real_path(call).unwrap_or_default();
             world.files.visible_name(path.as_os_str().as_bytes())
         };
-        world.files.table.insert(real, &name, now_ns);
+        match known_files::installed_metadata(&world.files, real, &name) {
+            Some(seen) => world.files.table.insert_known(real, &name, seen),
+            None => world.files.table.insert(real, &name, now_ns),
+        }
     }
 
     let seen = world.files.table.observe(real, now_ns);

@@ -23,7 +23,7 @@ use syscalls::Sysno;
 use super::unsupported;
 use classes::CLASSES;
 pub(super) use row::{Handler, Row, Wait};
-pub(super) use rows::ROWS;
+pub(super) use rows::{ROWS, SYS_FCHMODAT2};
 
 /// An upper bound for the numbers of system calls.
 pub(super) const MAX_SYSCALLS: usize = 512;

@@ -22,7 +22,7 @@ use crate::tracer::syscalls::{
 /// The `libc` crate lacks this number on AArch64.
 const SYS_SETRLIMIT: i64 = Sysno::setrlimit as i64;
 const SYS_IO_PGETEVENTS: i64 = Sysno::io_pgetevents as i64;
-const SYS_FCHMODAT2: i64 = 452;
+pub(in crate::tracer::syscalls) const SYS_FCHMODAT2: i64 = 452;
 
 /// The filter tests conditions in this order, so the most frequent families come first.
 pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
