@@ -67,3 +67,17 @@ fn grade_names_a_loop_that_never_sleeps() {
         "{grade:#}"
     );
 }
+
+#[test]
+fn failure_after_a_32_bit_program_is_unknown() {
+    let env = require!(TestEnv::new());
+    let source = include_str!("../../vtime/src/arch/x86_64/exit_32_bit.S");
+    env.write("exit.S", source);
+    let natively = env.run_shell("cc -m32 -nostdlib -static -o exit exit.S && ./exit");
+    if !natively.is_success() {
+        // This CPU or kernel has no such programs.
+        return;
+    }
+
+    env.assert_prints(&format!("{TEST} -- sh -c './exit || exit 1'"), 3, "32-bit");
+}

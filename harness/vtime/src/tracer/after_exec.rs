@@ -1,5 +1,7 @@
 //! Prepares a program's memory between `execve` and its first instruction.
 
+use std::io::Read;
+
 use super::World;
 use super::instrumentation::Instrumentation;
 use super::state::{GoRuntime, PatchState, ThreadId};
@@ -25,6 +27,13 @@ impl World {
         process.go_runtime = GoRuntime::Unknown;
         process.heap_counter = None;
         process.instrumentation = Instrumentation::None;
+
+        if is_32_bit(tid) {
+            let refusal = "started a 32-bit program, which needs --time real --sandbox off";
+            self.diagnostics
+                .record_refusal(self.node_index(id), refusal);
+            return;
+        }
 
         // System calls can be injected only after `execve` has returned.
         if !step_to_syscall_stop(tid) {
@@ -215,6 +224,15 @@ impl SyscallInjector {
         arch::set_registers(self.tid, &self.registers);
         result
     }
+}
+
+/// Returns whether the executable of a process has `ELFCLASS32`. The filter kills such a process.
+fn is_32_bit(tid: Tid) -> bool {
+    let mut identity = [0; 5];
+    let file = std::fs::File::open(format!("/proc/{tid}/exe"));
+    file.and_then(|mut file| file.read_exact(&mut identity))
+        .is_ok()
+        && identity == *b"\x7fELF\x01"
 }
 
 /// Runs the tracee to the next system call entry or exit. Returns `false` on any other outcome.
