@@ -136,3 +136,15 @@ fn go_behind_a_wrapper_reuses_packages_but_no_test_results() {
     assert!(!output.contains("(cached)"), "{output}");
     assert!(!output.contains("/compile "), "{output}");
 }
+
+#[test]
+fn node_can_pass_its_arguments_to_a_worker() {
+    let env = require!(TestEnv::with_tools(&["node"]));
+    env.write(
+        "run.js",
+        "const { Worker } = require('node:worker_threads');
+        new Worker('', { eval: true, execArgv: process.execArgv });",
+    );
+
+    env.assert_succeeds(&format!("{TEST} -- node run.js"));
+}

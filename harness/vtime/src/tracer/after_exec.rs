@@ -135,7 +135,10 @@ impl World {
 
         let program =
             std::fs::read_link(format!("/proc/{}/exe", self.thread(id).tid)).unwrap_or_default();
-        let added = runtimes::extra_arguments(&program, &stack.env);
+        let mut added = runtimes::extra_arguments(&program, &stack.env);
+        if self.settings.is_precise && runtimes::from_name(&program) == Runtime::Node {
+            self.add_node_hook(&mut added);
+        }
         let after_name = stack.args.len().min(1);
         stack.args.splice(after_name..after_name, added);
         if runtimes::from_name(&program) == Runtime::Python

@@ -1,4 +1,5 @@
 //! Makes Python programs load `sitecustomize.py`, which loads the other files as it needs them.
+//! The Node.js of a test command loads `node.cjs` from the same directory.
 //!
 //! The hook has no more privileges than the program, so its requests are untrusted.
 
@@ -9,12 +10,13 @@ use super::state::ThreadId;
 use crate::aliases::HOOKS_ROOT;
 use crate::model::runtimes::prepend_python_path;
 
-const FILES: [(&str, &str); 6] = [
+const FILES: [(&str, &str); 7] = [
     ("sitecustomize.py", include_str!("sitecustomize.py")),
     ("bytecode.py", include_str!("bytecode.py")),
     ("runners.py", include_str!("runners.py")),
     ("debugger.py", include_str!("../debug/debugger.py")),
     ("switches.py", include_str!("../exploration/switches.py")),
+    ("node.cjs", include_str!("node.cjs")),
     // Otherwise, the bytecode would be cached only without a sandbox.
     ("__pycache__", ""),
 ];
@@ -26,13 +28,21 @@ const MAX_RECORD_BYTES: usize = 1000;
 impl World {
     /// Makes a starting interpreter load the hook.
     pub(super) fn add_python_hook(&mut self, env: &mut Vec<Vec<u8>>) {
-        let result = self.write_python_hook();
+        let result = self.write_hooks();
         if self.failures.check_resources(result).is_some() {
             prepend_python_path(env, HOOKS_ROOT.as_bytes());
         }
     }
 
-    fn write_python_hook(&mut self) -> io::Result<()> {
+    /// Makes a starting Node.js load `node.cjs`, given the arguments that the tracer adds.
+    pub(super) fn add_node_hook(&mut self, added_args: &mut Vec<Vec<u8>>) {
+        let result = self.write_hooks();
+        if self.failures.check_resources(result).is_some() {
+            added_args.push(format!("--require={HOOKS_ROOT}/node.cjs").into());
+        }
+    }
+
+    fn write_hooks(&mut self) -> io::Result<()> {
         if self.aliases().real_path(HOOKS_ROOT.as_bytes()).is_some() {
             return Ok(());
         }
