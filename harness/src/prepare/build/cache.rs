@@ -27,7 +27,7 @@ const SUMMARY_FILE: &str = "summary.json";
 
 /// An entry of the cache, which other processes cannot use until this value is dropped.
 ///
-/// Nobody deletes the entry until this process exits. A complete one can therefore be read after
+/// The entry is not evicted before this process exits. A complete one can therefore be read after
 /// the drop, by any number of runs. The next process to lock an incomplete one clears it.
 #[derive(Debug)]
 pub(crate) struct CacheEntry {

@@ -23,7 +23,7 @@ pub(super) struct Entry {
     exists: bool,
 }
 
-/// An entry that nobody can start to use while this value exists, unless it is in use already.
+/// A measured entry. If it was unused, it stays locked while this value exists.
 pub(super) struct MeasuredEntry<'a> {
     entry: &'a Entry,
     claim: Option<Claim>,

@@ -49,7 +49,7 @@ pub(crate) fn keep_until_exit(entry: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// The proof that nobody uses a directory in a cache.
+/// An exclusive lock on an unused directory in a cache.
 pub(super) struct Claim {
     file: File,
     path: PathBuf,
