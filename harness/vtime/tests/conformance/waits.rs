@@ -52,6 +52,16 @@ fn bytewise_writes_cause_few_traps() {
 }
 
 #[test]
+fn blocked_read_keeps_its_file_after_close() {
+    require!(host::feature(Feature::PidfdGetfd));
+    let program = require!(Program::compile("closed"));
+
+    let output = run_twice(&Settings::default(), &program.command(&[]));
+
+    assert_eq!(output.stdout(0), expected_stdout("closed"), "{output:?}");
+}
+
+#[test]
 fn threads_synchronize() {
     assert_conforms("threads");
 }

@@ -4,8 +4,8 @@ use syscalls::Sysno;
 
 use super::table::{self, Handler, Row};
 use super::{
-    Syscall, SyscallAction, changes, disk, fail_with, hooks, metadata, multiplex, net, nonblocking,
-    paths, reads, writes,
+    Syscall, SyscallAction, changes, closed, disk, fail_with, hooks, metadata, multiplex, net,
+    nonblocking, paths, reads, writes,
 };
 use crate::memory::TraceeMemory;
 use crate::tracer::World;
@@ -85,6 +85,9 @@ fn choose_action(world: &mut World, call: &Syscall, row: &Row) -> SyscallAction 
     // The kernel can read write-only memory, so it might accept a path that was not checked.
     if let Some(errno) = call.path_errno {
         return fail_with(errno);
+    }
+    if let Some(action) = closed::finish(world, call, row) {
+        return action;
     }
     changes::observe(world, call, row);
     if let Some(effect) = row.disk_effect

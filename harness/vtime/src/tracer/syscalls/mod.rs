@@ -10,6 +10,7 @@ mod aio;
 pub(crate) mod blocked;
 pub(crate) mod changes;
 mod clocks;
+mod closed;
 mod commands;
 mod condition;
 mod directories;

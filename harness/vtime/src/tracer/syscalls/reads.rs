@@ -164,7 +164,7 @@ fn pass_to_kernel(world: &World, call: &Syscall, transfer: Transfer) -> SyscallA
 }
 
 /// Returns the location of the address length, if the call asks for the source address.
-fn source_length_pointer(call: &Syscall, transfer: Transfer) -> Option<u64> {
+pub(super) fn source_length_pointer(call: &Syscall, transfer: Transfer) -> Option<u64> {
     match transfer {
         Transfer::Addressed => {
             let [.., src_addr, addrlen] = call.args;

@@ -172,7 +172,7 @@ fn send_file(world: &mut World, call: &Syscall, probe: FdProbe) -> SyscallAction
 
 /// Returns the call's buffers. Returns `None` if they are invalid or come with control messages, in
 /// which case the kernel must handle the call.
-fn buffers(call: &Syscall, transfer: Transfer) -> Option<Vec<Buffer>> {
+pub(super) fn buffers(call: &Syscall, transfer: Transfer) -> Option<Vec<Buffer>> {
     let [_, address, length, ..] = call.args;
     match transfer {
         Transfer::Buffer | Transfer::Addressed => Some(vec![Buffer { address, length }]),
