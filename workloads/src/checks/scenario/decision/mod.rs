@@ -2,16 +2,19 @@
 //!
 //! `docs/reference/test-commands.md` has the same table for users.
 
+mod wrappers;
+
 use std::path::Path;
 
 use checker::Verdict;
 use checker::report::{TestResult, TestRun, TestStatus};
-use serde_json::Value;
 
 /// The programs and Python modules that are known to report their tests.
 const RUNNER_NAMES: [&str; 7] = [
     "pytest", "py.test", "unittest", "jest", "mocha", "vitest", "rspec",
 ];
+/// The words that only start the program after them.
+const PREFIXES: [&str; 2] = ["exec", "npx"];
 /// The library with which a file defines tests for Node.js.
 const NODE_LIBRARY: &str = "node:test";
 /// The texts with which a script starts such a runner in its own process.
@@ -121,12 +124,36 @@ impl Assignment<'_> {
             return true;
         }
 
-        let script = self.npm_script().unwrap_or_default();
-        script.split("&&").any(|command| {
-            let mut words = command.split_whitespace();
-            let program = words.clone().find(|word| !word.contains('='));
-            program.is_some_and(is_runner) || words.any(|word| self.contains_runner(word))
+        // The report of a command with a redirection may never be seen.
+        let mut commands = self.wrapped_commands();
+        commands.retain(|command| !command.contains(['>', '|', '`']));
+        commands.iter().any(|command| {
+            let words = command.split_whitespace();
+            let mut words = words.skip_while(|word| word.contains('=') || PREFIXES.contains(word));
+            words.next().is_some_and(|program| {
+                is_runner(program)
+                    || self.contains_runner(program)
+                    || (is_interpreter(program) && words.any(|word| self.contains_runner(word)))
+            })
         })
+    }
+
+    /// Returns the commands that a wrapper always runs, as far as the teacher's files tell.
+    fn wrapped_commands(&self) -> Vec<String> {
+        let words = self.command.iter().map(String::as_str);
+        let words = Vec::from_iter(words.filter(|word| !word.starts_with('-')));
+        let text_of = |name| self.files_named(name).next().map_or("", |file| file.text);
+
+        match words[..] {
+            ["npm", "run", name, ..] | ["npm", name @ "test", ..] => {
+                wrappers::npm_script(text_of("package.json"), name)
+            }
+            ["make", target, ..] => wrappers::make_recipe(text_of("Makefile"), target),
+            ["sh" | "bash", script, ..] | [script, ..] if script.ends_with(".sh") => {
+                wrappers::shell_script(text_of(base_name(script)))
+            }
+            _ => Vec::new(),
+        }
     }
 
     /// Returns whether `path` names a script of the teacher that starts a runner in its process.
@@ -134,19 +161,6 @@ impl Assignment<'_> {
         let is_script = [".py", ".rb", "js"].iter().any(|end| path.ends_with(end));
         let mut files = self.files_named(base_name(path));
         is_script && files.any(|file| RUNNER_CALLS.iter().any(|call| file.text.contains(call)))
-    }
-
-    /// Returns the script in the teacher's `package.json` that `npm test` or `npm run NAME` runs.
-    fn npm_script(&self) -> Option<String> {
-        let words = self.command.iter().map(String::as_str);
-        let words = Vec::from_iter(words.filter(|word| !word.starts_with('-')));
-        let (["npm", "run", name, ..] | ["npm", name @ "test", ..]) = words[..] else {
-            return None;
-        };
-
-        let file = self.files_named("package.json").next()?;
-        let package: Value = serde_json::from_str(file.text).ok()?;
-        package["scripts"][name].as_str().map(str::to_owned)
     }
 
     /// Returns whether `test` stands for a file of the teacher that has reported none of its
@@ -196,6 +210,13 @@ impl Assignment<'_> {
 
 fn is_runner(path: &str) -> bool {
     RUNNER_NAMES.contains(&base_name(path))
+}
+
+fn is_interpreter(path: &str) -> bool {
+    let name = base_name(path);
+    ["python", "node", "ruby"]
+        .iter()
+        .any(|start| name.starts_with(start))
 }
 
 fn base_name(path: &str) -> &str {

@@ -4,6 +4,13 @@ use checker::report::RunnerSummary;
 
 use super::*;
 
+const MAKEFILE: &str = "unit: lab
+\t@cd lab && python3 ../run.py
+logged:
+\tmocha >log
+lint:
+\tflake8 run.py
+";
 const PACKAGE: &str = r#"{"scripts": {
     "test": "tsc && TZ=UTC mocha --exit",
     "one": "node a.test.js",
@@ -44,6 +51,9 @@ fn describe(run: &TestRun, command: &str, selected_test: Option<&str>) -> String
             ("a.test.js", "require('node:test')"),
             ("plain.test.js", "assert(sum == 2)"),
             ("package.json", PACKAGE),
+            ("Makefile", MAKEFILE),
+            ("always.sh", "#!/bin/sh\nset -e\nexec npx mocha"),
+            ("maybe.sh", "test $1 = io && exit\nmocha"),
         ];
         let assignment = Assignment {
             is_graded,
@@ -113,6 +123,12 @@ fn silent_command_earns_points_unless_it_starts_a_runner() {
         ("npm test", "FAIL PASS"),
         ("npm run --silent one", "FAIL PASS"),
         ("npm run plain", "PASS PASS"),
+        ("make unit", "FAIL PASS"),
+        ("make logged", "PASS PASS"),
+        ("make lint", "PASS PASS"),
+        ("./always.sh", "FAIL PASS"),
+        ("sh always.sh", "FAIL PASS"),
+        ("sh maybe.sh io", "PASS PASS"),
     ] {
         let run = TestRun::new(Some(0), Vec::new(), None);
 
