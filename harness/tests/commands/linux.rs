@@ -1,7 +1,7 @@
 //! Tests the behavior of the kernel and of the clock on which ordinary tests rely.
 
-use support::require;
 use support::test_env::TestEnv;
+use support::{Skip, require};
 
 use super::{TEST, write_go_module};
 
@@ -74,10 +74,10 @@ fn failure_after_a_32_bit_program_is_unknown() {
     let source = include_str!("../../vtime/src/arch/x86_64/exit_32_bit.S");
     env.write("exit.S", source);
     let natively = env.run_shell("cc -m32 -nostdlib -static -o exit exit.S && ./exit");
-    if !natively.is_success() {
-        // This CPU or kernel has no such programs.
-        return;
-    }
+    require!(Skip::unless(
+        natively.is_success(),
+        "it needs 32-bit x86 programs"
+    ));
 
     env.assert_prints(&format!("{TEST} -- sh -c './exit || exit 1'"), 3, "32-bit");
 }
