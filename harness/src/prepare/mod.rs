@@ -12,6 +12,7 @@
 //! - `candidates`, `project_file`: the programs of a project with several, and its own choice.
 //! - `recipe`, `python`: the build command and the command line for each language.
 //! - `workspace`, `options`, `failure`: a staged copy, its builds, and why they fail.
+//! - `kept_copy`: the archive of that copy, which a class keeps for replays.
 //! - `build`: runs build commands, and caches their results.
 //! - `control`: tries a known-good program before a submission is blamed.
 //! - `test_control`: does the same for the runner and the libraries of a course's own tests.
@@ -34,6 +35,7 @@ mod entry_point;
 mod error;
 mod export;
 mod failure;
+pub(crate) mod kept_copy;
 mod language;
 mod links;
 mod nesting;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use engine::plan::Plan;
 use results::document::{EnvironmentDocument, FileRole, TimeMode};
-use results::run_dir::{NODES_DIR, PLAN_FILE, PROGRAMS_DIR, RunDirError, read_text};
+use results::run_dir::{NODES_DIR, PLAN_FILE, RunDirError, read_text};
 use results::{RunDir, VerdictDocument};
 use workloads::{ModelLaunchError, ModelLauncher};
 
@@ -142,33 +142,7 @@ impl RecordedRun {
         {
             program.bin = executable;
         }
-        let mut program = program.to_absolute(&dir, settings);
-        for path in program.cluster_dir.iter_mut().chain([&mut program.bin]) {
-            if let Some(moved) = self.find_moved_submission(path) {
-                *path = moved;
-            }
-        }
-        program
-    }
-
-    /// Returns the new place of a missing `path` in the copy of a submission. A class keeps that
-    /// copy next to the runs, so both move together, for example when shards are merged.
-    fn find_moved_submission(&self, path: &Path) -> Option<PathBuf> {
-        let (file, _) = split_entry(path);
-        if !self.plan.is_graded || file.exists() {
-            return None;
-        }
-
-        let old_parent = Path::new(self.environment.parent_dir.as_ref()?);
-        let new_parent = PathBuf::from(self.directory.parent_dir()?);
-        for (old, new) in old_parent.ancestors().zip(new_parent.ancestors()) {
-            if let Ok(relative) = path.strip_prefix(old)
-                && relative.to_string_lossy().starts_with(PROGRAMS_DIR)
-            {
-                return Some(new.join(relative));
-            }
-        }
-        None
+        program.to_absolute(&dir, settings)
     }
 
     /// Returns the path of the executable that ran, given the current location of the project.

@@ -279,7 +279,7 @@ fn worker_settings(
         }
         (dir, None)
     } else {
-        let (dir, guard) = private_cache(&(&access.readable, &access.uploads))?;
+        let (dir, guard) = worker_cache(access)?;
         (dir, Some(guard))
     };
 
@@ -294,6 +294,19 @@ fn worker_settings(
         privileges: machine::privileges(settings),
     };
     Ok((worker, scratch, cache_guard))
+}
+
+/// Returns the cache of a worker. That of a student in a class starts empty, and is not shared.
+fn worker_cache(access: &WorkerAccess) -> io::Result<(PathBuf, CacheGuard)> {
+    if access.uploads.is_empty() {
+        return private_cache(&access.readable);
+    }
+
+    let results_dirs = access.writable.iter().map(std::path::absolute);
+    let (dir, guard) = private_cache(&results_dirs.collect::<io::Result<Vec<_>>>()?)?;
+    remove_tree(&dir)?;
+    fs::create_dir(&dir)?;
+    Ok((dir, guard))
 }
 
 /// Returns the resident memory of a worker and all of its descendants.

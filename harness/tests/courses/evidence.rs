@@ -33,6 +33,8 @@ fn failed_run_is_kept_first_and_the_other_is_recreated() {
     env.assert_exits(GRADE, 1);
     assert_eq!(follow_links(&env.file_path("out/report.html")), 3);
 
+    assert_eq!(env.stdout("find out -type f -name '*.py' -o -type l"), "");
+
     env.assert_succeeds("mv out moved");
     let dir = env.file_path("moved/submissions/ada.py");
     assert!(dir.join("fails/nodes/n0.stderr.log").exists());
@@ -52,7 +54,10 @@ fn failed_run_is_kept_first_and_the_other_is_recreated() {
 fn files_of_another_program_are_not_passed_off_as_the_original() {
     let env = require!(set_up());
     env.assert_exits(GRADE, 1);
-    env.assert_succeeds("sed -i 's/: count/: -count/' out/submissions/ada.py/programs/ada.py");
+    env.assert_succeeds(
+        "sed 's/: count/: -count/' chatty/class/ada.py >ada.py && \
+         tar czf out/submissions/ada.py/programs.tar.gz ada.py",
+    );
     env.assert_prints(
         "splitbrain log out/submissions/ada.py/passes",
         65,

@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader};
-use std::os::unix::fs::MetadataExt;
 use std::process::{Child, Stdio};
 
 use support::{CommandExt, require};
@@ -117,18 +116,14 @@ for name, mode in [('user', 0o4755), ('group', 0o2755)]:
 for name in ['created', '@TOP@/private/secret']:
     with contextlib.suppress(OSError):
         os.setxattr(name, 'user.note', b'text')
-        raise SystemExit('an extended attribute was set')";
+        raise SystemExit('an extended attribute was set')
+for name in ['created', 'user', 'group']:
+    assert os.stat(name).st_mode & 0o6000 == 0, name";
     course.write("class/eve/node.py", &node(""));
     course.write("class/eve/attack", attack);
     course.set_build("eve", "python3 attack");
 
     course.grade_class("").assert_points("eve", Some(10));
-
-    let set_id_bits = 0o6000;
-    for name in ["created", "user", "group"] {
-        let file = course.path("graded/submissions/eve/programs").join(name);
-        assert_eq!(file.metadata().unwrap().mode() & set_id_bits, 0, "{name}");
-    }
 }
 
 in_every_setup!(go_caches_cannot_be_poisoned, tools: &["go"]);

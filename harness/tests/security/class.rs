@@ -88,9 +88,13 @@ fn hostile_class_ends_with_the_right_scores(course: &Course) {
     assert!(daemons.is_empty(), "{daemons:?}");
 
     let results_dir = course.path("graded/submissions/folders");
-    for evidence in ["report.html", "two/journal.jsonl.zst", "programs/node.py"] {
+    for evidence in ["report.html", "two/journal.jsonl.zst", "removed.txt"] {
         assert!(results_dir.join(evidence).exists(), "{evidence}");
     }
+    let kept = course
+        .command("tar tf graded/submissions/folders/programs.tar.gz node.py")
+        .capture();
+    assert!(kept.is_success(), "{kept}");
 
     course.splitbrain("replay graded/submissions/module/one --out graded/again");
     course.assert_canaries_are_safe("graded/again");

@@ -15,7 +15,7 @@ use crate::cli::program::bin_parser;
 use crate::cli::store::unpack_if_bundle;
 use crate::cli::{FatalError, scenario};
 use crate::os::terminal::Stream;
-use crate::prepare::{UntrustedPart, refuse_outward_link};
+use crate::prepare::{UntrustedPart, kept_copy, refuse_outward_link};
 use crate::program::sandbox_policy::Trust;
 use crate::program::{Program, Settings, program_argv, split_entry};
 use crate::rerun::replay::restore::restore;
@@ -143,6 +143,7 @@ impl RerunProgram {
             .project_path
             .as_ref()
             .map(PathBuf::from);
+        let program = restore_submission(program, recorded.directory.path(), &settings)?;
         Ok((self.prepare(plan, program, run, &settings)?, settings))
     }
 
@@ -160,6 +161,7 @@ impl RerunProgram {
         }
         let mut settings = settings.clone();
         settings.trust = Trust::of_run(plan.is_graded);
+        let program = restore_submission(program, file, &settings)?;
         Ok((self.prepare(plan, program, file, &settings)?, settings))
     }
 
@@ -273,6 +275,20 @@ impl RerunProgram {
             "{warning}\nTo continue, {advice}:\n  splitbrain {command} {run} --trust"
         )))
     }
+}
+
+/// Unpacks the files of a student, if `program` has run in a class. `record` is its run or plan.
+fn restore_submission(
+    mut program: Program,
+    record: &Path,
+    settings: &Settings,
+) -> Result<Program, FatalError> {
+    kept_copy::restore(&mut program, record, settings).map_err(|error| {
+        let message = format!("cannot restore the files of {}: {error}", quote(record));
+        FatalError::new(Exit::NoInput, message)
+            .with_hint("Name the submission with --bin PATH, or with --dir DIR for a scenario.")
+    })?;
+    Ok(program)
 }
 
 /// Returns lines that say what a plan runs. `file` holds its workload or scenario.

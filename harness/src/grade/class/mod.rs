@@ -19,8 +19,8 @@ use checker::formatting::pluralize;
 use results::Exit;
 use results::document::{ClassDocument, GradeDocument, Submission};
 use results::outcome::{
-    CLASS_FILE, GRADE_FILE, SUBMISSIONS_DIR, read_class_file, read_saved_grade, submission_dir,
-    write_class_file, write_grade_file,
+    CLASS_FILE, EXPORT_DIR, GRADE_FILE, SUBMISSIONS_DIR, read_class_file, read_saved_grade,
+    submission_dir, write_class_file, write_grade_file,
 };
 use results::run_dir::{DirLock, remove_tree, resolve_subdir};
 use sandbox::lookup;
@@ -199,7 +199,11 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
             progress,
             log,
         };
-        grade_all(tasks, suite, &dir, &mut writer, executor)
+        let result = grade_all(tasks, suite, &dir, &mut writer, executor);
+
+        // The next command unpacks the archive of a class again, and replaces any leftovers.
+        let _ = remove_tree(&self.dir.join(EXPORT_DIR));
+        result
     }
 
     fn task(&self, index: usize, settings: &Settings) -> GradeTask<S, ClassSubmission> {

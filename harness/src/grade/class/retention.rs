@@ -14,6 +14,7 @@ use results::run_dir::{
     trim_to_size,
 };
 
+use crate::prepare::kept_copy;
 use crate::program::Settings;
 use crate::run::report::{save_failure_reports, save_grade_page, save_staff_page};
 
@@ -28,17 +29,15 @@ const RECORDING: [&str; 4] = [HISTORY_FILE, JOURNAL_FILE, NODES_DIR, PROGRAMS_DI
 
 /// Makes room for the next item, after `items`.
 pub(super) fn limit_while_grading(dir: &Path, items: &[ItemResult]) {
-    shrink(
-        dir,
-        items,
-        &[PROGRAMS_DIR],
-        fair_share(dir).min(MAX_RESULT_BYTES),
-    );
+    shrink(dir, items, &[], fair_share(dir).min(MAX_RESULT_BYTES));
 }
 
-/// Writes the reports, and reduces the files to their final size. The score does not depend on the
-/// reports, so errors are ignored.
+/// Saves the submission and the reports, and reduces the files to their final size. The score
+/// depends on neither, so errors are ignored.
 pub(super) fn finish(dir: &Path, grade: &GradeDocument, settings: &Settings) {
+    if let Some(workspace) = kept_copy::workspace_dir(settings) {
+        let _ = kept_copy::save(&workspace, dir, MAX_KEPT_BYTES);
+    }
     shrink(dir, &grade.items, &[], fair_share(dir));
     let _ = save_failure_reports(grade, settings);
     let _ = save_grade_page(dir, grade, settings);
@@ -67,12 +66,6 @@ fn shrink(dir: &Path, items: &[ItemResult], keep: &[&str], max_bytes: u64) {
     });
 
     let mut total_bytes = disk_usage(dir).saturating_sub(size_of_entries(dir, keep));
-    // A submission that is too large to be kept must not displace the evidence.
-    let program_bytes = size_of_entries(dir, &[PROGRAMS_DIR]);
-    if program_bytes > max_bytes && !keep.contains(&PROGRAMS_DIR) {
-        total_bytes = total_bytes.saturating_sub(program_bytes);
-    }
-
     let mut excess = Vec::new();
     for names in [&RECORDING[..], &[REPORT_FILE]] {
         for run in &runs {

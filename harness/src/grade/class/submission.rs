@@ -13,11 +13,11 @@ use super::roster::RosterEntry;
 use crate::grade::SuiteSource;
 use crate::grade::layout::SubmissionLayout;
 use crate::grade::worker::{GradeTask, Prepared, Project, Subject};
-use crate::prepare::{PrepareError, Workspace};
+use crate::prepare::{PrepareError, Workspace, kept_copy};
 use crate::program::Settings;
 use crate::supervisor::cancellation::RunLimits;
 
-/// One student's files. They are copied to the results, of which only a part is kept.
+/// One student's files. Only a part of their results is kept.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct ClassSubmission {
     pub(super) entry: RosterEntry,
@@ -50,7 +50,8 @@ impl Subject for ClassSubmission {
     ) -> Result<Prepared, PrepareError> {
         let Self { entry, layout } = &task.subject;
         let options = &entry.options;
-        let workspace = Workspace::stage(&entry.uploads, &task.dir, &layout.expected, settings)?;
+        let dir = kept_copy::workspace_dir(settings).expect("this is a worker");
+        let workspace = Workspace::stage(&entry.uploads, &dir, &layout.expected, settings)?;
         workspace.run_custom_build(options).await?;
 
         let project = Project {
@@ -97,6 +98,8 @@ impl Subject for ClassSubmission {
         }
 
         grade.bin = vec![self.entry.name.clone()];
+        // The command names the copy, which ends with this worker.
+        grade.replay.clear();
         retention::finish(dir, &grade, settings);
         grade
     }
