@@ -142,12 +142,12 @@ pub(super) const RUNNERS: &[Runner] = &[
         }],
         ..NONE
     },
-    // TAP. Node.js also reports a suite of skipped tests as `ok`.
+    // TAP. Node.js also reports a suite of skipped tests as `ok`, and node-tap appends a time.
     Runner {
         summaries: &[r"1\.\.\d+(?: #.*)?", r"ok \d.*# (?i:skip).*"],
-        passed_tests: &[r"ok \d+(?: [^#\n]*)?"],
+        passed_tests: &[r"ok \d+(?: [^#\n]*)?(?:# time=.*)?"],
         failures: &[
-            r"not ok \d+(?: [^#\n]*)?\n(?s:.*\n)?1\.\.\d+",
+            r"not ok \d+(?: [^#\n]*)?(?:# time=.*)?\n(?s:.*\n)?1\.\.\d+",
             r"1\.\.\d+\n(?s:.*\n)?not ok \d+(?: [^#\n]*)?",
         ],
         superseded_by: &[r"# pass +\d+"],
@@ -158,7 +158,10 @@ pub(super) const RUNNERS: &[Runner] = &[
         }),
         formats: &[Format {
             markers: &["ok 1"],
-            header: r"^ *(?<status>ok|not ok) \d+ (- )?(?<name>.+?)(?<skip> # (?i:skip|todo).*)?$",
+            header: concat!(
+                r"^ *(?<status>ok|not ok) \d+ (- )?(?<name>.+?)",
+                r"(?: # time=.*|(?<skip> # (?i:skip|todo).*))?$"
+            ),
             file: Some(r"^ +location: '(?:.*/)?(?<unit>[^:\n]+):"),
             location: r"(?<at>[^ (\n]+:\d+):\d+\)?$",
             error: r"^ +(?:error|message): (?:\|-\n)?(?<error>.+)",

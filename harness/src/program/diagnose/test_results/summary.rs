@@ -177,6 +177,7 @@ mod tests {
             ),
             ("  0 passing (1ms)\n  2 pending", "  10 passing (1ms)"),
             ("ok 1 a # SKIP no database", "ok 2 b"),
+            ("1..0", "ok 1 - a.js # time=2.007ms"),
             (
                 "Tests run: 2, Failures: 0, Errors: 0, Skipped: 2",
                 "Tests run: 2, Failures: 0, Errors: 0, Skipped: 1",
