@@ -19,9 +19,14 @@ pub(crate) fn find_excuse(error: &CommandError, output: &str) -> Option<String> 
             ""
         };
         let cause = escape_and_truncate_middle(&download.join(" "), MAX_CAUSE_CHARS);
+        // The build may not have needed the download, and may have failed for another reason.
+        let own_error = error.messages().first().map_or_else(String::new, |line| {
+            let line = escape_and_truncate_middle(line, MAX_CAUSE_CHARS);
+            format!(" The build itself reported: {line}")
+        });
         return Some(format!(
             "the dependencies could not be downloaded: {cause}. If you use a proxy or a mirror, \
-             pass its variables with --env.{advice}"
+             pass its variables with --env.{advice}{own_error}"
         ));
     }
 
