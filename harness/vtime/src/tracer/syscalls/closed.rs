@@ -41,8 +41,9 @@ pub(super) fn finish(world: &mut World, call: &Syscall, row: &Row) -> Option<Sys
     let file = &watched.descriptor;
     // The data of a datagram socket is not in its file.
     let is_stream = matches!(fd::socket_type(file), 0 | libc::SOCK_STREAM);
-    let (Handler::Receive(transfer), true) = (row.handler, is_stream) else {
-        return Some(fail_with(libc::EBADF));
+    let transfer = match row.handler {
+        Handler::Receive(transfer) if is_stream => transfer,
+        _ => return Some(fail_with(libc::EBADF)),
     };
     if fd::poll(file, libc::POLLIN) == 0 {
         return Some(FdProbe::new(world, call, fd).block(world, call, libc::POLLIN));
