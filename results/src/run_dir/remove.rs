@@ -1,14 +1,17 @@
 //! Removes directory trees created by untrusted programs, which may be very deep or read-only.
 
-use std::fs::{self, Permissions};
+use std::fs::{self, File, Permissions};
 use std::io;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
+
+use cap_std::fs::{Dir, MetadataExt};
 
 /// Removes a file, or a directory and its contents. Succeeds if `path` does not exist.
 ///
 /// Nested directories are first moved directly below `path`, so neither `PATH_MAX` nor the limit on
-/// open files restricts the depth.
+/// open files restricts the depth. No link leads out of the tree, even if a program changes it
+/// meanwhile.
 ///
 /// # Errors
 ///
@@ -25,40 +28,63 @@ pub fn remove_tree(path: &Path) -> io::Result<()> {
     }
 }
 
-fn remove_directory(root: &Path) -> io::Result<()> {
+fn remove_directory(path: &Path) -> io::Result<()> {
+    let root = open_without_following(path)?;
     let mut next_suffix = 0;
-    let mut stack = vec![root.to_owned()];
-    while let Some(directory) = stack.pop() {
-        let is_root = directory == root;
-        make_writable(&directory);
-        for entry in fs::read_dir(&directory)? {
+    let mut stack = vec![PathBuf::from(".")];
+    while let Some(name) = stack.pop() {
+        let is_root = name == Path::new(".");
+        unlock(&root, &name);
+        for entry in root.read_dir(&name)? {
             let entry = entry?;
-            let path = entry.path();
+            let child = name.join(entry.file_name());
             if !entry.file_type()?.is_dir() {
-                fs::remove_file(path)?;
+                entry.remove_file()?;
             } else if is_root {
-                stack.push(path);
+                stack.push(child);
             } else {
-                stack.push(move_to_root(&path, root, &mut next_suffix)?);
+                stack.push(move_to_root(&root, &child, &mut next_suffix)?);
             }
         }
         if !is_root {
-            fs::remove_dir(directory)?;
+            root.remove_dir(name)?;
         }
     }
-    fs::remove_dir(root)
+    fs::remove_dir(path)
 }
 
-/// Moves `directory` directly below `root` under an unused name, and returns the new path.
-fn move_to_root(directory: &Path, root: &Path, next_suffix: &mut u64) -> io::Result<PathBuf> {
-    make_writable(directory);
+fn open_without_following(path: &Path) -> io::Result<Dir> {
+    let mut options = File::options();
+    options
+        .read(true)
+        .custom_flags(libc::O_DIRECTORY | libc::O_NOFOLLOW);
+    // This never applies to root, for whom a link in place of the directory would be dangerous.
+    let inside = options.open(path.join("."));
+    if inside.is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied) {
+        make_writable(path);
+    }
+    options.open(path).map(Dir::from_std_file)
+}
+
+/// Moves the directory `name` directly below `root` under an unused name, and returns that name.
+fn move_to_root(root: &Dir, name: &Path, next_suffix: &mut u64) -> io::Result<PathBuf> {
+    unlock(root, name);
     loop {
-        let target = root.join(format!(".removed.{next_suffix}"));
+        let target = PathBuf::from(format!(".removed.{next_suffix}"));
         *next_suffix += 1;
-        if fs::symlink_metadata(&target).is_err() {
-            fs::rename(directory, &target)?;
+        if root.symlink_metadata(&target).is_err() {
+            root.rename(name, root, &target)?;
             return Ok(target);
         }
+    }
+}
+
+/// Like [`make_writable`], for the directory `name` beneath `root`.
+fn unlock(root: &Dir, name: &Path) {
+    let is_open = |dir: cap_std::fs::Metadata| dir.mode() & 0o700 == 0o700;
+    if !root.symlink_metadata(name).is_ok_and(is_open) {
+        let mode = cap_std::fs::Permissions::from_std(Permissions::from_mode(0o755));
+        let _ = root.set_permissions(name, mode);
     }
 }
 
