@@ -12,6 +12,7 @@ use vtime::{CopyOn, HIDDEN_PREFIX, Layer};
 
 use super::checkout::{Checkout, is_environment, place_build_output};
 use super::downloads::PackageManager;
+use super::git_config;
 use super::staged::StagedFiles;
 use super::test_build::TESTS_DIR;
 use crate::prepare::copy::copy_with_times;
@@ -32,6 +33,7 @@ impl Checkout {
             copy_with_times(dir, to, &|path, _| place_build_output(path))?;
         }
         self.create_command_dirs(to)?;
+        git_config::copy_public_part(&self.top, to)?;
 
         let granted_paths = self.granted_paths.clone();
         let mut layers = vec![Layer {

@@ -8,7 +8,7 @@
 //! - `programs`: turns the commands of the scenario into programs.
 //! - `bytecode`: compiles Python files in advance.
 //! - `go`: builds the program of `go run` in advance.
-//! - `checkout`, `layers`, `downloads`: the files that a project's own test command sees.
+//! - `checkout`, `layers`, `downloads`, `git_config`: what a project's own test command sees.
 //! - `test_build`: builds the tests of Go and Cargo in advance.
 //! - `packages`: finds installed programs.
 //! - `shipped`: the read-only files that the scenario brings for its own processes.
@@ -19,6 +19,7 @@ mod build;
 mod bytecode;
 mod checkout;
 mod downloads;
+mod git_config;
 mod go;
 mod inputs;
 mod layers;

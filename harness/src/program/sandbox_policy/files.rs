@@ -186,6 +186,12 @@ pub(super) fn add_program(view: &mut View, program: &Program, settings: &Setting
             view.set_access(Access::Hidden, [path]);
         }
     }
+    if program.is_test_command
+        && let Some(copy) = &program.folder
+    {
+        // The repository in a copy has no credentials.
+        view.reveal_below(&copy.join(".git"));
+    }
 }
 
 /// Returns whether `grant` names a file that may lie next to a solution or a hidden test.
