@@ -20,6 +20,10 @@ const WEAK_ISOLATION: &str = "isolation is weaker in real time, because the prog
 /// Maximum number of nodes that a diagnostic names.
 const MAX_LISTED_NODES: usize = 3;
 
+/// The default date of a test command: 2027-01-01. Many projects have certificates for their tests,
+/// which must have become valid. Today's date would give each seed another run every day.
+const COMMAND_DATE_NS: u64 = 1_798_761_600_000_000_000;
+
 /// The value of [`Settings::spin_after_ns`] without nodes. A node that never rests is waiting for
 /// its next message, but a test may have that much work to do.
 const TEST_SPIN_AFTER_NS: u64 = 10_000_000_000;
@@ -62,6 +66,7 @@ pub(super) fn select_clock(
         stagger_nodes: true,
         start_date_ns: match plan.options.date {
             Some(StartDate::At(time)) => time.as_nanosecond() as u64,
+            None if scenario.test_command().is_some() => COMMAND_DATE_NS,
             Some(StartDate::Today) | None => vtime::DEFAULT_DATE_NS,
         },
         disks: plan.simulates_disks().then_some(plan.options.file_system),

@@ -22,6 +22,19 @@ fn files_and_sockets_behave_as_on_linux() {
         3,
         "UNKNOWN: ... (MSG_OOB)...",
     );
+    env.assert_succeeds(&format!("{TEST} -- sh -c 'test $(date +%F) = 2027-01-01'"));
+}
+
+#[test]
+fn failure_without_a_pseudo_terminal_is_unknown() {
+    require!(support::host::full_sandbox());
+    let env = require!(TestEnv::new());
+
+    env.assert_prints(
+        &format!("{TEST} -- python3 -c 'import os; os.openpty()'"),
+        3,
+        "UNKNOWN: ... pseudo-terminal...",
+    );
 }
 
 #[test]

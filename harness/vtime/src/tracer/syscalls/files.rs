@@ -162,6 +162,10 @@ fn link_target(world: &World, call: &Syscall, path: &[u8]) -> Option<String> {
 fn record_open(world: &mut World, call: &Syscall, path: &Path, flags: i32) {
     let node = world.node_index(call.thread);
     world.nodes[node].has_random_device |= path.as_os_str().as_encoded_bytes().ends_with(b"random");
+    if path == Path::new("/dev/ptmx") && world.nodes[node].is_confined {
+        super::unsupported::record_refusal(world, call.thread, "a pseudo-terminal", libc::ENOENT);
+    }
+
     if flags & (libc::O_WRONLY | libc::O_RDWR) != 0 {
         if let Some((dir, _)) = paths::split_tmp_dir(&call.given_path) {
             world.nodes[node].used_tmp_dir = Some(dir);
