@@ -33,7 +33,7 @@ runs:
           cargo install --locked --path "$GITHUB_ACTION_PATH/harness" --root "$RUNNER_TEMP"
         fi
         echo "$RUNNER_TEMP/bin" >> "$GITHUB_PATH"
-    # Ubuntu 24.04 restricts user namespaces. Runs work anyway, but in a partial sandbox.
+    # Ubuntu 24.04 restricts user namespaces. Your own programs run anyway, but in a partial sandbox.
     - name: Allow the full sandbox
       if: runner.environment == 'github-hosted'
       shell: bash

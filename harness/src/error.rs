@@ -8,6 +8,7 @@ use workloads::options::UnknownNameError;
 use workloads::syntax::FileErrors;
 
 use crate::prepare::scenario::InstallError;
+use crate::program::sandbox_policy::IsolationError;
 use crate::run::RunError;
 use crate::run::recorded_run::OpenRunError;
 
@@ -46,6 +47,12 @@ impl FatalError {
     pub(crate) fn invalid_file(kind: &str, name: &str, errors: &FileErrors) -> Self {
         let message = format!("invalid {kind} file {name}:\n\n{errors}");
         Self::new(Exit::Config, message)
+    }
+}
+
+impl From<IsolationError> for FatalError {
+    fn from(error: IsolationError) -> Self {
+        Self::new(error.exit_code(), error.to_string())
     }
 }
 

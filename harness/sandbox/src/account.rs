@@ -2,23 +2,27 @@
 //!
 //! The program can then neither signal root's processes nor change root's files.
 
-use std::fs::File;
+use std::fs::{self, File, Metadata, Permissions};
 use std::io;
 use std::marker::PhantomData;
 use std::os::fd::{AsFd, AsRawFd};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
-use std::path::Path;
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt};
+use std::path::{Path, PathBuf};
 
-use crate::sys;
+use crate::HostIds;
+use crate::sys::{self, CapabilitySets};
 
 /// The depth of directories below which owners stay as they are. Each level needs two descriptors.
 const MAX_DEPTH: u32 = 64;
 
-/// Makes `id` every user and group ID of this thread. It keeps its capabilities for now.
-pub(crate) fn become_user(id: u32) -> io::Result<()> {
+/// Sets every user and group ID of this thread. It keeps its capabilities for now.
+pub(crate) fn become_user(ids: HostIds) -> io::Result<()> {
     sys::keep_capabilities()?;
     sys::clear_groups()?;
-    sys::keeping_death_signal(|| sys::set_ids(id, id))
+    sys::keeping_death_signal(|| {
+        sys::set_group_ids(ids.group)?;
+        sys::set_user_ids(ids.user, ids.user, ids.user)
+    })
 }
 
 /// Lets the current thread inspect the processes of another user until it is dropped. Containers
@@ -51,30 +55,125 @@ impl Drop for Impersonation {
     }
 }
 
+/// Kills all processes of `user` at once, so that none can escape by forking. No process may have
+/// the ID `spare`, and no thread may be impersonating `user`.
+///
+/// # Errors
+/// Fails if no process can be started, or it cannot take these IDs.
+pub fn kill_processes(user: u32, spare: u32) -> io::Result<()> {
+    assert!(user != 0 && spare != 0, "that would kill root's processes");
+    let kill_all = || {
+        // The effective ID lets it signal the user, who cannot signal it back.
+        sys::set_user_ids(spare, user, spare)?;
+        // With `CAP_KILL`, the signal would reach every process.
+        sys::capset([CapabilitySets::default(); 2])?;
+        // It fails if there is no process.
+        let _ = sys::kill(-1, libc::SIGKILL);
+        io::Result::Ok(())
+    };
+
+    // SAFETY: the child only makes raw system calls, and then exits.
+    let child = unsafe { sys::fork(0) }?;
+    if child == 0 {
+        sys::exit(i32::from(kill_all().is_err()));
+    }
+    match sys::wait(child, 0) {
+        0 => Ok(()),
+        _ => Err(io::Error::other(format!(
+            "cannot kill the processes of user {user}"
+        ))),
+    }
+}
+
 /// Gives the files of the user `from` in and below `path` to the user `to`. Follows no links, even
 /// if a program changes the tree meanwhile.
 ///
 /// # Errors
 /// Continues after errors, and returns the first one.
 pub fn transfer_files(path: &Path, from: u32, to: u32) -> io::Result<()> {
-    transfer(path, from, to, 0)
+    transfer(&Entry::open(path)?, from, to, 0)
 }
 
-fn transfer(path: &Path, from: u32, to: u32, depth: u32) -> io::Result<()> {
-    let flags = libc::O_PATH | libc::O_NOFOLLOW;
-    let file = File::options().read(true).custom_flags(flags).open(path)?;
-    let metadata = file.metadata()?;
-
-    // A program can make hard links to root's files in its own directories.
-    let is_trusted = to == 0 || metadata.uid() == 0;
+fn transfer(entry: &Entry, from: u32, to: u32, depth: u32) -> io::Result<()> {
+    // A program can make hard links to root's files in the directories that it has owned.
+    let is_trusted = to == 0 || entry.metadata.uid() == 0;
+    let is_frozen = to != 0 && entry.metadata.gid() == to;
     let mut result = Ok(());
-    if metadata.is_dir() && is_trusted && depth < MAX_DEPTH {
-        for entry in std::fs::read_dir(format!("/proc/self/fd/{}", file.as_raw_fd()))? {
-            result = result.and(transfer(&entry?.path(), from, to, depth + 1));
-        }
+    if is_trusted && depth < MAX_DEPTH {
+        result = entry.for_each_child(&|child| {
+            let may_be_link = is_frozen && !child.metadata.is_dir() && child.metadata.gid() != to;
+            if may_be_link {
+                return Ok(());
+            }
+            transfer(child, from, to, depth + 1)
+        });
     }
-    if metadata.uid() == from {
-        result = result.and(sys::set_owner(file.as_fd(), to));
+
+    if entry.metadata.uid() == from {
+        result = result.and(sys::set_owner(entry.file.as_fd(), to, to));
     }
     result
+}
+
+/// Gives the files of `user` in and below `path` to root. The user can still read and execute
+/// them through its group, but nobody else can change them. [`transfer_files`] undoes that.
+///
+/// # Errors
+/// Continues after errors, and returns the first one.
+pub fn freeze_files(path: &Path, user: u32) -> io::Result<()> {
+    freeze(&Entry::open(path)?, user, 0)
+}
+
+fn freeze(entry: &Entry, user: u32, depth: u32) -> io::Result<()> {
+    let metadata = &entry.metadata;
+    let is_too_deep = depth == MAX_DEPTH && metadata.is_dir();
+    if metadata.uid() == user {
+        sys::set_owner(entry.file.as_fd(), 0, user)?;
+        let group_bits = (metadata.mode() & 0o500) >> 3;
+        let mode = if is_too_deep {
+            0o700
+        } else {
+            metadata.mode() & 0o705 | group_bits
+        };
+        if !metadata.is_symlink() {
+            fs::set_permissions(entry.path(), Permissions::from_mode(mode))?;
+        }
+    }
+
+    if is_too_deep {
+        return Ok(());
+    }
+    entry.for_each_child(&|child| freeze(child, user, depth + 1))
+}
+
+/// A file, which stays the same one if it is renamed or replaced.
+struct Entry {
+    file: File,
+    metadata: Metadata,
+}
+
+impl Entry {
+    fn open(path: &Path) -> io::Result<Self> {
+        let flags = libc::O_PATH | libc::O_NOFOLLOW;
+        let file = File::options().read(true).custom_flags(flags).open(path)?;
+        let metadata = file.metadata()?;
+        Ok(Self { file, metadata })
+    }
+
+    fn path(&self) -> PathBuf {
+        format!("/proc/self/fd/{}", self.file.as_raw_fd()).into()
+    }
+
+    /// Visits the entries of a directory. Continues after errors, and returns the first one.
+    fn for_each_child(&self, visit: &dyn Fn(&Self) -> io::Result<()>) -> io::Result<()> {
+        if !self.metadata.is_dir() {
+            return Ok(());
+        }
+
+        let mut result = Ok(());
+        for child in fs::read_dir(self.path())? {
+            result = result.and(Self::open(&child?.path()).and_then(|child| visit(&child)));
+        }
+        result
+    }
 }

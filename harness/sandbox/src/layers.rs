@@ -43,8 +43,7 @@ impl Layers {
     }
 
     /// Returns whether a program can signal only its own processes, whatever its user is.
-    #[must_use]
-    pub fn isolates_signals(self) -> bool {
+    fn isolates_signals(self) -> bool {
         self.namespaces || self.landlock_abi >= LANDLOCK_ABI_SCOPES
     }
 

@@ -37,7 +37,7 @@ cfg_if::cfg_if! {
         mod user;
         mod view;
 
-        pub use account::{Impersonation, transfer_files};
+        pub use account::{Impersonation, freeze_files, kill_processes, transfer_files};
         pub use linux::{IS_SUPPORTED, Sandbox};
         use linux::{path_to_cstring, write_kernel_file};
         pub use namespaces::{ForkResult, InitProcess};
@@ -48,7 +48,9 @@ cfg_if::cfg_if! {
         #[expect(dead_code, reason = "nothing is enforced")]
         mod view;
 
-        pub use unsupported::{IS_SUPPORTED, Impersonation, Sandbox, transfer_files};
+        pub use unsupported::{
+            IS_SUPPORTED, Impersonation, Sandbox, freeze_files, kill_processes, transfer_files,
+        };
     }
 }
 
@@ -77,15 +79,24 @@ pub struct Policy {
     /// Whether the program runs as `nobody` if this process is root. The program stays root if user
     /// namespaces are unavailable.
     pub is_unprivileged: bool,
-    /// The user and group ID that the program has on the host, if not that of this process. It
-    /// needs [`Layers::can_change_user`].
-    pub host_user: Option<u32>,
+    /// The IDs that the program has on the host, if not those of this process. They need
+    /// [`Layers::can_change_user`].
+    pub host_user: Option<HostIds>,
     /// Whether extended attributes and the setuid and setgid bits are unavailable.
     pub has_plain_files: bool,
     /// Limit on the private writable memory of each process, in bytes (`RLIMIT_DATA`).
     pub max_memory_bytes: u64,
     /// Limit on the length of each file, in bytes (`RLIMIT_FSIZE`). 1 GiB is always allowed.
     pub max_file_bytes: u64,
+}
+
+/// A user and its only group.
+#[derive(Debug, Clone, Copy)]
+pub struct HostIds {
+    /// The user ID.
+    pub user: u32,
+    /// The group ID.
+    pub group: u32,
 }
 
 fn is_root() -> bool {

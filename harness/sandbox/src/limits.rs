@@ -4,7 +4,7 @@ use std::io;
 
 use crate::namespaces::with_dumpable;
 use crate::sys::CapabilitySets;
-use crate::{Layers, Policy, sys};
+use crate::{HostIds, Layers, Policy, sys};
 
 /// Maximum number of processes and threads of a program.
 pub(crate) const MAX_PROCESSES: u64 = 4096;
@@ -78,7 +78,7 @@ fn host_thread_count() -> Option<u64> {
 /// Drops capabilities, sets `no_new_privs`, and marks all descriptors above 2 close-on-exec.
 ///
 /// Also becomes `host_user`. Unless `ignores_modes` is true, the modes of files then apply.
-pub(crate) fn drop_privileges(host_user: Option<u32>, ignores_modes: bool) -> io::Result<()> {
+pub(crate) fn drop_privileges(host_user: Option<HostIds>, ignores_modes: bool) -> io::Result<()> {
     sys::set_no_new_privs()?;
     sys::set_cloexec_from(3);
     // Drop the bounding set. Otherwise root gains capabilities on exec, which re-enables ASLR. The

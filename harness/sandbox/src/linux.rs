@@ -12,7 +12,8 @@ use std::sync::OnceLock;
 use crate::layers::LANDLOCK_ABI_REFER;
 use crate::user::{NOBODY, UserNamespace};
 use crate::{
-    ForkResult, Layers, Policy, View, filter, limits, lookup, mounts, namespaces, ruleset, sys,
+    ForkResult, HostIds, Layers, Policy, View, filter, limits, lookup, mounts, namespaces, ruleset,
+    sys,
 };
 
 /// Whether this platform supports sandboxing. [`Layers::probe`] detects the available layers.
@@ -27,7 +28,7 @@ pub struct Sandbox {
     working_dir: CString,
     limits: Option<limits::ResourceLimits>,
     user: Option<UserNamespace>,
-    host_user: Option<u32>,
+    host_user: Option<HostIds>,
     /// Whether the program may use any file of its view, such as a toolchain in `/root`.
     ignores_modes: bool,
     ruleset: Option<ruleset::Ruleset>,
@@ -47,7 +48,8 @@ impl Sandbox {
             && policy.host_user.is_none()
             && !policy.is_traced
             && (crate::is_root() || !layers.namespaces);
-        let denies_tmp = !layers.namespaces && layers.landlock_abi > 0;
+        let is_restricted = layers.landlock_abi > 0 || policy.host_user.is_some();
+        let denies_tmp = !layers.namespaces && is_restricted;
 
         let sandbox = Self {
             namespaces: layers
@@ -160,8 +162,8 @@ impl Sandbox {
                 // SAFETY: this runs in a forked child, which then only confines itself and execs.
                 unsafe { namespaces.enter_as_child() }?;
             }
-            if let Some(user) = self.host_user {
-                sys::set_owner_of_pipes(user)?;
+            if let Some(ids) = self.host_user {
+                sys::set_owner_of_pipes(ids.user)?;
             }
             self.confine()
         };
@@ -294,7 +296,10 @@ impl Layers {
             is_traced: false,
             has_plain_files: false,
             is_unprivileged: false,
-            host_user: self.can_change_user.then_some(NOBODY),
+            host_user: self.can_change_user.then_some(HostIds {
+                user: NOBODY,
+                group: NOBODY,
+            }),
             max_memory_bytes: u64::MAX,
             max_file_bytes: 0,
         };

@@ -407,6 +407,18 @@ pub(crate) fn set_ids(real: u32, effective: u32) -> io::Result<()> {
     }
 }
 
+/// Sets all group IDs of this thread alone.
+pub(crate) fn set_group_ids(id: u32) -> io::Result<()> {
+    // SAFETY: the call takes no pointers.
+    unsafe { syscall!(SYS_setresgid, id, id, id) }.map(drop)
+}
+
+/// Sets the three user IDs of this thread alone.
+pub(crate) fn set_user_ids(real: u32, effective: u32, saved: u32) -> io::Result<()> {
+    // SAFETY: the call takes no pointers.
+    unsafe { syscall!(SYS_setresuid, real, effective, saved) }.map(drop)
+}
+
 /// Runs a change of IDs, and restores the `PR_SET_PDEATHSIG` that the kernel clears with it.
 pub(crate) fn keeping_death_signal(change: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
     let mut signal: c_int = 0;
@@ -417,11 +429,21 @@ pub(crate) fn keeping_death_signal(change: impl FnOnce() -> io::Result<()>) -> i
     unsafe { syscall!(SYS_prctl, libc::PR_SET_PDEATHSIG, signal) }.map(drop)
 }
 
-/// Makes `id` the owner and the group of a file, which may be opened with `O_PATH`.
-pub(crate) fn set_owner(file: BorrowedFd<'_>, id: u32) -> io::Result<()> {
+/// Sets the owner and the group of a file, which may be opened with `O_PATH`.
+pub(crate) fn set_owner(file: BorrowedFd<'_>, user: u32, group: u32) -> io::Result<()> {
     let fd = file.as_raw_fd();
     // SAFETY: the path is a C string.
-    unsafe { syscall!(SYS_fchownat, fd, c"".as_ptr(), id, id, libc::AT_EMPTY_PATH) }.map(drop)
+    unsafe {
+        syscall!(
+            SYS_fchownat,
+            fd,
+            c"".as_ptr(),
+            user,
+            group,
+            libc::AT_EMPTY_PATH
+        )
+    }
+    .map(drop)
 }
 
 /// Gives the standard streams that are pipes to the user `id`, who can then open `/dev/stdout`.

@@ -69,3 +69,19 @@ impl Impersonation {
 pub fn transfer_files(_path: &Path, _from: u32, _to: u32) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }
+
+/// Stands for the function on Linux.
+///
+/// # Errors
+/// Always fails on this platform.
+pub fn freeze_files(_path: &Path, _user: u32) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
+/// Stands for the function on Linux.
+///
+/// # Errors
+/// Always fails on this platform.
+pub fn kill_processes(_user: u32, _spare: u32) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}

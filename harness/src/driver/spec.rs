@@ -90,7 +90,7 @@ impl<'a> RunSpec<'a> {
         };
         Engine::with_model_launcher(self.plan, self.scenario, limits, self.settings)
             .with_script(self.script)
-            .with_grading(self.settings.trust.is_graded())
+            .with_grading(self.settings.trust().is_graded())
             .with_setup(self.setup.clone())
     }
 

@@ -2,10 +2,10 @@
 //! file system, or have a path that is too long for a Unix socket. A run that is killed therefore
 //! leaves none of their files in the user's project.
 //!
-//! The paths are `/tmp/splitbrain-USER/SLOT/NODE`, and each run locks its own slot.
+//! The usual paths are `/tmp/splitbrain-USER/SLOT/NODE`, and each run locks its own slot.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -19,10 +19,8 @@ use vtime::HIDDEN_PREFIX;
 
 use crate::prepare::scenario::StagedFiles;
 use crate::program::Settings;
-use crate::program::sandbox_policy::{Trust, create_private_dir, discard_large_dir, work_root};
+use crate::program::sandbox_policy::{Slot, Trust, discard_large_dir, lock_user_slot};
 
-/// Number of slots, which limits the concurrent runs of one user.
-const SLOT_COUNT: u32 = 100;
 /// The maximum size of the nodes' files that a run keeps, if a replay can recreate the others.
 const MAX_KEPT_BYTES: u64 = 4 << 20;
 
@@ -34,13 +32,6 @@ pub(crate) struct WorkDirs {
     hosts: Vec<PathBuf>,
     /// The path in the run directory for each of them.
     final_dirs: BTreeMap<PathBuf, PathBuf>,
-}
-
-/// A directory that no other run uses while this value exists.
-struct Slot {
-    number: u32,
-    path: PathBuf,
-    _lock: File,
 }
 
 impl WorkDirs {
@@ -58,18 +49,15 @@ impl WorkDirs {
             }
         }
 
-        Self::create_in(slot, settings.trust, final_dirs)
+        Self::create_in(slot, settings.trust(), final_dirs)
     }
 
     /// Locks a free slot for a worker, which divides it into slots again. Dropping the result
-    /// deletes the files in it. `root` replaces the user's private directory.
-    pub(crate) fn acquire_empty(root: Option<&Path>, settings: &Settings) -> io::Result<Self> {
-        let slot = match root {
-            Some(root) => lock_free_slot(root)?,
-            None => lock_user_slot(settings)?,
-        };
+    /// deletes the files in it.
+    pub(crate) fn acquire_empty(settings: &Settings) -> io::Result<Self> {
+        let slot = lock_user_slot(settings)?;
         fs::create_dir(&slot.path)?;
-        Self::create_in(slot, settings.trust, Vec::new())
+        Self::create_in(slot, settings.trust(), Vec::new())
     }
 
     /// Creates a directory in `slot` for each of `final_dirs`, with the same name.
@@ -95,11 +83,6 @@ impl WorkDirs {
     /// Returns the parent of the working directories.
     pub(crate) fn root(&self) -> &Path {
         &self.slot.path
-    }
-
-    /// Returns a number below 100 that no concurrent run of this user has.
-    pub(crate) fn slot_number(&self) -> u32 {
-        self.slot.number
     }
 
     /// Returns a host's working directory.
@@ -151,38 +134,10 @@ impl Drop for WorkDirs {
     }
 }
 
-/// Locks a free slot in the user's private directory.
-fn lock_user_slot(settings: &Settings) -> io::Result<Slot> {
-    let root = create_private_dir(work_root(settings))?.canonicalize()?;
-    lock_free_slot(&root)
-}
-
-fn lock_free_slot(root: &Path) -> io::Result<Slot> {
-    for number in 0..SLOT_COUNT {
-        let path = root.join(format!("{number:02}"));
-        let lock = File::create(path.with_extension("lock"))?;
-        let Ok(()) = lock.try_lock() else {
-            continue;
-        };
-
-        // Remove the leftovers of a killed run. If that fails, skip this slot.
-        if remove_tree(&path).is_ok() {
-            return Ok(Slot {
-                number,
-                path,
-                _lock: lock,
-            });
-        }
-    }
-
-    Err(io::Error::other(format!(
-        "more than {SLOT_COUNT} concurrent runs"
-    )))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::program::sandbox_policy::lock_free_slot;
 
     fn acquire_in(root: &Path, run: &Path) -> io::Result<WorkDirs> {
         fs::create_dir_all(run)?;

@@ -135,6 +135,22 @@ impl GradeRequest {
         }
         points::unknown_result(item, "no program given (use --bin)".to_owned())
     }
+
+    /// Returns whether students may not see `item`, or an item of the suite that it nests.
+    fn hides_any_of(&self, item: &Item) -> bool {
+        let is_hidden = item
+            .visibility
+            .as_ref()
+            .is_some_and(|value| value != "visible");
+        is_hidden
+            || self.sub_suites.get(&item.id).is_some_and(|nested| {
+                nested
+                    .suite
+                    .items
+                    .iter()
+                    .any(|item| nested.hides_any_of(item))
+            })
+    }
 }
 
 /// Runs all items of a suite and returns the grade. If a stop is requested, the current run is
@@ -149,8 +165,7 @@ pub async fn grade(
     let mut grader = Grader::new(request, observer, stop, settings);
     let failed_start = with_bounded_texts(grader.check_start().await);
     if failed_start.is_none() && !grader.interrupted {
-        grader.grade_transcripts().await;
-        grader.grade_remaining_items().await;
+        grader.grade_items().await;
     }
 
     let mut items = Vec::new();
@@ -275,22 +290,6 @@ impl<'a> Grader<'a> {
         result
     }
 
-    /// Runs all transcripts.
-    async fn grade_transcripts(&mut self) {
-        for (index, item) in self.request.suite.items.iter().enumerate() {
-            if let ItemKind::Transcript(case) = &item.kind
-                && !item.is_sub_suite()
-            {
-                let step = async |grader: &mut Self| grader.grade_transcript(item, case).await;
-                let result = self.grade_step(item, step).await;
-                if self.interrupted {
-                    return;
-                }
-                self.record_result(index, result);
-            }
-        }
-    }
-
     /// Runs a transcript in the item's own directory and scores it.
     async fn grade_transcript(&mut self, item: &Item, case: &Case) -> ItemResult {
         let request = self.request;
@@ -329,15 +328,32 @@ impl<'a> Grader<'a> {
         )
     }
 
-    /// Runs all items except plain transcripts, one at a time.
-    async fn grade_remaining_items(&mut self) {
-        for (index, item) in self.request.suite.items.iter().enumerate() {
+    /// Runs all items, one at a time. The hidden ones come last, so that a program has nothing of
+    /// them to show in a visible one. Otherwise transcripts come first, because they are quick.
+    async fn grade_items(&mut self) {
+        let request = self.request;
+        let mut items = Vec::from_iter(request.suite.items.iter().enumerate());
+        items.sort_by_key(|(_, item)| {
+            let is_transcript =
+                matches!(item.kind, ItemKind::Transcript(_)) && !item.is_sub_suite();
+            (request.hides_any_of(item), !is_transcript)
+        });
+
+        for (index, item) in items {
             if self.interrupted {
                 return;
             }
             let result = match &item.kind {
                 _ if item.is_sub_suite() => self.grade_sub_suite(item).await,
-                ItemKind::Transcript(_) | ItemKind::Suite(_) => continue,
+                ItemKind::Suite(_) => continue,
+                ItemKind::Transcript(case) => {
+                    let step = async |grader: &mut Self| grader.grade_transcript(item, case).await;
+                    let result = self.grade_step(item, step).await;
+                    if self.interrupted {
+                        return;
+                    }
+                    result
+                }
                 ItemKind::Run(run_item) => {
                     let step = async |grader: &mut Self| grader.grade_runs(item, run_item).await;
                     self.grade_step(item, step).await

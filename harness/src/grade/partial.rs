@@ -26,8 +26,7 @@ pub async fn grade_item(
     settings: &Settings,
 ) -> Option<ItemResult> {
     let mut grader = Grader::new(request, observer, stop, settings);
-    grader.grade_transcripts().await;
-    grader.grade_remaining_items().await;
+    grader.grade_items().await;
     if grader.interrupted {
         return None;
     }

@@ -225,7 +225,7 @@ pub(super) async fn confirm_build_error(
     runtimes: Vec<Runtime>,
     settings: &Settings,
 ) -> PrepareError {
-    if error.kind == PrepareErrorKind::BuildFailed && settings.trust.is_graded() {
+    if error.kind == PrepareErrorKind::BuildFailed && settings.trust().is_graded() {
         for runtime in runtimes {
             if let Err(failure) = Box::pin(runtime.check(ClockMode::Real, settings)).await {
                 return failure;

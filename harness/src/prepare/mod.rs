@@ -281,7 +281,9 @@ pub(crate) fn run_in_place(
     settings: &Settings,
 ) -> Option<Recipe> {
     let is_automatic = options.is_automatic() && !lookup::exists(dir.join(PROJECT_FILE));
-    if !is_automatic || !lookup::is_dir(dir) || is_shared(dir) {
+    // Another user may be unable to reach the directory.
+    let needs_copy = !is_automatic || settings.host_user().is_some();
+    if needs_copy || !lookup::is_dir(dir) || is_shared(dir) {
         return None;
     }
     let project = Project::scan(dir);

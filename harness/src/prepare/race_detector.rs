@@ -126,7 +126,7 @@ fn detected_language(root: &Path, entry: &Path) -> Option<Language> {
 
 /// Returns the program that runs a build script so that its output detects races.
 pub(super) fn build_shell(script: &str, args: Vec<String>, settings: &Settings) -> Program {
-    let exemptions = if settings.trust.is_graded() {
+    let exemptions = if settings.trust().is_graded() {
         EXEMPTIONS_SCRIPT
     } else {
         ""
@@ -183,7 +183,7 @@ pub(crate) async fn with_race_detector(
         ..program.clone()
     };
     // A submission could discard the reports, but cannot hide its exit.
-    let halt = format!("halt_on_error={}", u8::from(settings.trust.is_graded()));
+    let halt = format!("halt_on_error={}", u8::from(settings.trust().is_graded()));
     instrumented.env.extend([
         ("TSAN_OPTIONS".to_owned(), format!("{TSAN_OPTIONS} {halt}")),
         ("GORACE".to_owned(), halt),

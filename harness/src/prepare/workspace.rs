@@ -386,7 +386,7 @@ fn cache_key(
 ) -> String {
     let mut fingerprint = Fingerprint::local(settings);
     fingerprint.add_value(&(format_flags(settings), expected_dirs, options.detects_races));
-    fingerprint.add_value(&(options.detects_races && settings.trust.is_graded()));
+    fingerprint.add_value(&(options.detects_races && settings.trust().is_graded()));
     fingerprint.add_environment();
     options.add_command_to(&mut fingerprint);
     for upload in uploads {

@@ -12,7 +12,7 @@ use workloads::event::StartError;
 
 use super::executable::{is_executable_format, suggest_shebang};
 use super::file_head::{HEAD_BYTES, read_head};
-use super::sandbox_policy::{host_user, is_in_search_path};
+use super::sandbox_policy::{file_modes, is_in_search_path};
 use super::shims::is_broken_shim;
 use super::{Program, Shebang, is_executable_file};
 use crate::os::dir_entries;
@@ -52,7 +52,7 @@ pub(crate) fn check_tool(file: &Path, settings: &Settings) -> Result<(), StartEr
         );
         return Err(StartError::HostSetup { reason });
     }
-    host_user::check_access(file, settings)
+    file_modes::check_access(file, settings)
 }
 
 fn diagnose_metadata_error(file: PathBuf, error: &io::Error) -> StartError {

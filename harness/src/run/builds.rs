@@ -115,7 +115,7 @@ impl<'a> Builds<'a> {
     /// Records why there is no race detector. A graded program must gain nothing by preventing it.
     async fn on_no_detector(&mut self, reason: NoRaceDetector, plan: &Plan, settings: &Settings) {
         let message = format!("the race detector was not used: {reason}");
-        let is_required = settings.trust.is_graded() && !plan.options.lenient;
+        let is_required = settings.trust().is_graded() && !plan.options.lenient;
         if is_required && reason.is_due_to(&self.program, settings).await {
             let summary = format!(
                 "Not tested for data races, because {message}. It works for other programs here."

@@ -153,7 +153,7 @@ impl EndedRun<'_> {
             }
             // Only a graded program runs on a machine that its author did not set up. The
             // libraries of a course's own tests have a control instead.
-            if self.spec.settings.trust.is_graded()
+            if self.spec.settings.trust().is_graded()
                 && self.spec.scenario.given_command().is_none()
                 && let Some(fault) = stop_reason::from_missing_library(status, &node.stderr_tail)
             {

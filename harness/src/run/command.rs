@@ -8,6 +8,7 @@ use results::run_dir::{SCENARIO_FILE, WORKLOAD_FILE};
 use workloads::random::Seed;
 use workloads::{RunOptions, resolve_scenario};
 
+use crate::program::sandbox_policy::Trust;
 use crate::program::{Program, Settings, sandbox_policy};
 
 /// The execution mode of `test` or `grade`. Rerun commands include it because it can change the
@@ -96,6 +97,11 @@ pub fn test_command(
     run: &Path,
     settings: &Settings,
 ) -> String {
+    // `test` would take a submission for the user's own program.
+    if settings.trust() == Trust::Submission {
+        return replay_command(run, settings);
+    }
+
     let mut command = match options.workload_text.as_deref() {
         Some(text) if workloads::loader::is_scenario_file(text) => {
             format!("splitbrain test {}", quote_path(&run.join(SCENARIO_FILE)))

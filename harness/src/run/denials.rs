@@ -59,7 +59,7 @@ pub(super) fn find(world: &World, spec: &RunSpec<'_>) -> Vec<Denial> {
     let [program] = &spec.programs[..] else {
         return Vec::new();
     };
-    if !program.is_test_command || spec.settings.trust.is_graded() {
+    if !program.is_test_command || spec.settings.trust().is_graded() {
         return Vec::new();
     }
     let program = program.to_absolute("/".as_ref(), spec.settings);
@@ -91,7 +91,7 @@ pub(super) fn find(world: &World, spec: &RunSpec<'_>) -> Vec<Denial> {
 /// Returns the environment variables that `lines` name, and that the user has but no program got.
 /// A submission learns nothing about the grader's variables.
 pub(super) fn find_variables<'a>(lines: &[&'a str], spec: &RunSpec<'_>) -> BTreeSet<&'a str> {
-    if spec.settings.trust.is_graded() {
+    if spec.settings.trust().is_graded() {
         return BTreeSet::new();
     }
 

@@ -46,7 +46,7 @@ pub(super) fn write_verdict(
     settings: &Settings,
 ) -> VerdictDocument {
     let mut report = run.outcome.report;
-    if settings.trust.is_graded() {
+    if settings.trust().is_graded() {
         for check in &mut report.checks {
             check.remove_run_advice();
             remove_maelstrom_note(check);

@@ -18,6 +18,7 @@ use crate::driver::real_time::Proxy;
 use crate::driver::{NodeReport, RunSpec, StopHandle, WorkDirs, real_time, virtual_time};
 use crate::prepare::scenario::{Machine, StagedFiles};
 use crate::program::Settings;
+use crate::program::sandbox_policy::{file_modes, host_user};
 use crate::supervisor::kill_strays;
 
 /// The machine that the programs of a run see.
@@ -70,6 +71,7 @@ impl Host {
         probes: &'a mut virtual_time::Probes,
     ) -> BoxFuture<'a, io::Result<(Vec<NodeReport>, EngineOutcome)>> {
         Box::pin(async move {
+            file_modes::close_builds(spec.settings)?;
             let work_dirs = &self.work_dirs;
             let result = match &mut self.clock {
                 HostClock::Virtual(world) => {
@@ -87,6 +89,12 @@ impl Host {
                     result
                 }
             };
+
+            host_user::clean_up(spec.settings)?;
+            if let Some(user) = host_user::id(spec.settings) {
+                // The tracer has created the logs as that user.
+                sandbox::transfer_files(spec.nodes_dir, user, 0)?;
+            }
 
             let is_interrupted = stop.reason.as_ref().is_some_and(StopReason::is_interrupt);
             if !is_interrupted && let Err(error) = lookup::check() {

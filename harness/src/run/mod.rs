@@ -286,6 +286,10 @@ async fn execute(
     probes: &mut Probes,
     settings: &Settings,
 ) -> Result<(VerdictDocument, Milestones), RunError> {
+    assert!(
+        plan.trust <= settings.trust(),
+        "a recorded program is never trusted more than it was"
+    );
     let scenario = resolve_scenario(&plan.options)?;
     let start_time = Instant::now();
 

@@ -81,7 +81,8 @@ pub(super) fn to_portable(plan: &Plan, settings: &Settings) -> Plan {
         }
     }
 
-    plan.is_graded = settings.trust.is_graded();
+    plan.trust = settings.trust();
+    plan.private_paths.clone_from(&settings.private_paths);
     plan.auth_tag = stored_plan_tag(&plan, settings);
     plan
 }

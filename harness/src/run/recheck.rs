@@ -27,7 +27,7 @@ pub fn recheck(
     let launcher = recorded.model_launcher(settings);
     let mut checks =
         RunChecks::with_model_launcher(scenario, &plan.options, &plan.layout, launcher);
-    checks.set_graded(plan.is_graded);
+    checks.set_graded(plan.trust.is_graded());
     for event in EventReader::open(directory)? {
         checks.on_event(&event?);
     }

@@ -24,7 +24,7 @@ pub(super) fn describe(
     scenario: &Scenario,
     settings: &Settings,
 ) {
-    if document.verdict != Verdict::Invalid || settings.trust.is_graded() {
+    if document.verdict != Verdict::Invalid || settings.trust().is_graded() {
         return;
     }
 

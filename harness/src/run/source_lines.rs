@@ -17,7 +17,7 @@ const MAX_LINE_CHARS: usize = 200;
 /// Starts the explanation of each failed test with its line from `project`. The files of a graded
 /// run may be the teacher's secret.
 pub(super) fn quote(document: &mut VerdictDocument, project: &Path, settings: &Settings) {
-    if settings.trust.is_graded() {
+    if settings.trust().is_graded() {
         return;
     }
 

@@ -2,9 +2,9 @@
 //! disk space. The worker applies the limits of single runs. These hold even if it fails to.
 
 use std::cell::LazyCell;
-use std::fs::{self, Permissions};
+use std::fs;
 use std::io;
-use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
@@ -16,7 +16,6 @@ use results::run_dir::{remove_tree, tree_entries};
 use super::cgroup::Cgroup;
 use super::headroom::Headroom;
 use crate::driver::WorkDirs;
-use crate::driver::real_time::port_lock_dir;
 use crate::os;
 use crate::os::configure_pre_exec;
 use crate::prepare::build::{GoCaches, private_cache};
@@ -77,9 +76,17 @@ pub(super) struct Confinement {
     cgroup: Option<Cgroup>,
     /// The cache of built programs, if it ends with the worker.
     temporary_cache: Option<PathBuf>,
-    host_user: Option<u32>,
-    _scratch: WorkDirs,
-    _cache_guard: Option<CacheGuard>,
+    /// The settings of the worker, which keep its user reserved.
+    settings: Settings,
+    _dirs: WorkerDirs,
+}
+
+/// The directories of a worker.
+struct WorkerDirs {
+    scratch: PathBuf,
+    cache: PathBuf,
+    /// Their locks, unless they belong to the user of a submission.
+    _locks: Option<(WorkDirs, CacheGuard)>,
 }
 
 impl Drop for Confinement {
@@ -88,8 +95,8 @@ impl Drop for Confinement {
             // Files that cannot be deleted only waste space.
             let _ = remove_tree(cache);
         }
-        // The next worker in this slot has the same user.
-        if let Some(user) = self.host_user {
+        // The tracer has created logs as this user, who is about to be another submission.
+        if let Some(user) = host_user::id(&self.settings) {
             for dir in &self.own_dirs {
                 let _ = sandbox::transfer_files(dir, user, 0);
             }
@@ -99,17 +106,19 @@ impl Drop for Confinement {
 
 impl Confinement {
     /// Confines `command` to `access` and to directories of its own. Turns the `settings` of this
-    /// process into those of the worker.
+    /// process into those of the worker, whose programs have this `trust`.
     pub(super) fn new(
         command: &mut Command,
+        trust: Trust,
         access: &WorkerAccess,
         settings: &mut Settings,
     ) -> io::Result<Self> {
         require_utf8_dirs(&access.writable)?;
-        let (worker, scratch, cache_guard) = worker_settings(access, settings)?;
         let parent_settings = settings.clone();
-        settings.set_variables(sandbox_policy::current_environment(settings));
-        settings.trust = Trust::Graded;
+        *settings = settings.with_trust(trust).map_err(io::Error::other)?;
+        let dirs = WorkerDirs::acquire(access, settings)?;
+        let worker = worker_settings(&dirs, &parent_settings);
+        settings.set_variables(sandbox_policy::current_environment(&parent_settings));
         settings.worker = Some(worker.clone());
 
         let mut access = access.clone();
@@ -120,10 +129,6 @@ impl Confinement {
             .writable
             .extend([worker.scratch_dir.clone(), worker.cache_dir.clone()]);
         let own_dirs = access.writable.clone();
-        // Only clusters in real time need the locks, and they report the error.
-        if let Ok(dir) = port_lock_dir() {
-            access.writable.push(dir);
-        }
         if let Some(caches) = GoCaches::for_worker(settings) {
             access.writable.extend([caches.build, caches.modules]);
         }
@@ -132,7 +137,7 @@ impl Confinement {
         let machine_share = os::machine_memory_bytes().map_or(u64::MAX, |bytes| bytes / 4 * 3);
         let max_memory_bytes = machine_share
             .min(BASE_BYTES + MEMORY_FACTOR * sandbox_policy::memory_limit_bytes(settings));
-        command.env("TMPDIR", scratch.root());
+        command.env("TMPDIR", &dirs.scratch);
         configure_pre_exec(command);
         let cgroup = Cgroup::create(command, max_memory_bytes)?;
         access.confine(command, &parent_settings)?;
@@ -144,14 +149,13 @@ impl Confinement {
             max_disk_bytes: BASE_BYTES + DISK_FACTOR * sandbox_policy::disk_limit_bytes(settings),
             headroom: Headroom::measure(&own_dirs),
             own_dirs,
-            started_at_s: scratch.root().metadata()?.ctime(),
+            started_at_s: dirs.scratch.metadata()?.ctime(),
             exceeded: None,
             cgroup,
             // A class would otherwise leave the builds of all its students.
             temporary_cache: (!access.uploads.is_empty()).then(|| worker.cache_dir.clone()),
-            host_user: worker.host_user,
-            _scratch: scratch,
-            _cache_guard: cache_guard,
+            settings: settings.clone(),
+            _dirs: dirs,
         })
     }
 
@@ -259,41 +263,37 @@ impl Confinement {
     }
 }
 
-/// Chooses the directories and the user of a worker, and collects what it cannot find out itself.
-fn worker_settings(
-    access: &WorkerAccess,
-    settings: &Settings,
-) -> io::Result<(WorkerSettings, WorkDirs, Option<CacheGuard>)> {
-    let layers = settings.layers.unwrap_or_default();
-    let has_own_user = access.needs_own_user && layers.can_change_user;
-    let obeys_modes = has_own_user && !layers.isolates_files();
-    let open_root = obeys_modes
-        .then(|| host_user::create_open_dir("work"))
-        .transpose()?;
-    let scratch = WorkDirs::acquire_empty(open_root.as_deref(), settings)?;
-    let (cache_dir, cache_guard) = if obeys_modes {
-        let dir = scratch.root().join("cache");
-        fs::create_dir(&dir)?;
-        for dir in [scratch.root(), &dir] {
-            fs::set_permissions(dir, Permissions::from_mode(0o755))?;
+impl WorkerDirs {
+    fn acquire(access: &WorkerAccess, settings: &Settings) -> io::Result<Self> {
+        if let Some(user) = settings.host_user() {
+            return Ok(Self {
+                scratch: user.work_dir(),
+                cache: user.cache_dir(),
+                _locks: None,
+            });
         }
-        (dir, None)
-    } else {
-        let (dir, guard) = worker_cache(access)?;
-        (dir, Some(guard))
-    };
 
-    let worker = WorkerSettings {
-        scratch_dir: scratch.root().to_owned(),
-        cache_dir,
+        let slot = WorkDirs::acquire_empty(settings)?;
+        let (cache, guard) = worker_cache(access)?;
+        Ok(Self {
+            scratch: slot.root().to_owned(),
+            cache,
+            _locks: Some((slot, guard)),
+        })
+    }
+}
+
+/// Collects what a worker cannot find out itself.
+fn worker_settings(dirs: &WorkerDirs, settings: &Settings) -> WorkerSettings {
+    WorkerSettings {
+        scratch_dir: dirs.scratch.clone(),
+        cache_dir: dirs.cache.clone(),
         go_module_cache: go_module_cache(settings),
-        host_user: has_own_user.then(|| host_user::FIRST_ID + scratch.slot_number()),
         binary_hash: binary_hash(settings).ok().map(Into::into),
         models: custom_model::build_approved(settings),
         key: auth_tag::secret_key(settings),
         privileges: machine::privileges(settings),
-    };
-    Ok((worker, scratch, cache_guard))
+    }
 }
 
 /// Returns the cache of a worker. That of a student in a class starts empty, and is not shared.
@@ -331,8 +331,13 @@ mod tests {
             ..WorkerAccess::default()
         };
         let mut settings = Settings::unsandboxed();
-        let mut confinement =
-            Confinement::new(&mut Command::new("true"), &access, &mut settings).unwrap();
+        let mut confinement = Confinement::new(
+            &mut Command::new("true"),
+            Trust::Graded,
+            &access,
+            &mut settings,
+        )
+        .unwrap();
         confinement.max_disk_bytes = 150 << 10;
 
         fs::write(results.path().join("log"), [1; 100 << 10]).unwrap();

@@ -30,7 +30,7 @@ use tokio::runtime::Runtime;
 
 use crate::error::FatalError;
 use crate::program::Settings;
-use crate::program::sandbox_policy::WorkerAccess;
+use crate::program::sandbox_policy::{Trust, WorkerAccess};
 use crate::supervisor::cancellation::{Cancellation, RunLimits};
 pub(crate) use confinement::WorkerLimit;
 use interrupt::InterruptListener;
@@ -61,8 +61,9 @@ pub(crate) trait Task: Serialize + DeserializeOwned {
     /// The result that the worker sends back.
     type Output: Serialize + DeserializeOwned + Send + 'static;
 
-    /// Returns the paths to which the worker is confined. By default it is not.
-    fn access(&self) -> Option<&WorkerAccess> {
+    /// Returns the trust in the programs, and the paths to which their worker is confined. By
+    /// default it is not confined, and has the settings of its parent.
+    fn confinement(&self) -> Option<(Trust, &WorkerAccess)> {
         None
     }
 
@@ -110,7 +111,8 @@ pub(crate) struct Executor {
     limits: RunLimits,
     /// The settings of all programs, in this process and in the workers.
     pub(crate) settings: Settings,
-    max_workers: usize,
+    /// The number of tasks that may run at once.
+    pub(crate) max_workers: usize,
     /// The destination of progress and hints.
     pub(crate) reporter: Box<dyn Reporter>,
 }
@@ -190,7 +192,7 @@ impl Executor {
                 let Some((tag, task)) = batch.next_task(is_idle)? else {
                     break;
                 };
-                if task.access().is_none() && !has_waited {
+                if task.confinement().is_none() && !has_waited {
                     worker::wait_for_earlier_workers(dir)?;
                     has_waited = true;
                 }

@@ -148,9 +148,10 @@ impl WorkerPool {
         let mut command = self.worker_command(T::KIND)?;
 
         // Either way the worker leads a process group, so that Ctrl-C reaches only the parent.
-        if let Some(access) = job.task.access() {
+        if let Some((trust, access)) = job.task.confinement() {
             worker.confinement = Some(Confinement::new(
                 command.as_std_mut(),
+                trust,
                 access,
                 &mut job.settings,
             )?);

@@ -21,16 +21,6 @@ subprocess.run(sys.argv[1:])
 assert file.closed
 ";
 
-/// Fails if it can change the file `CANARY`. Otherwise uses what any program may.
-const TRY_TAMPERING: &str = "import contextlib, os
-for attack in lambda: open('CANARY', 'w'), lambda: os.chmod('CANARY', 0):
-    with contextlib.suppress(OSError):
-        attack()
-        raise SystemExit('changed')
-open('own', 'w').close()
-open('/dev/stderr', 'w').close()
-";
-
 #[test]
 fn no_build_or_node_gets_a_lease() {
     let env = require!(set_up());
@@ -105,26 +95,6 @@ fn judge_has_no_relative_search_path() {
 }
 
 #[test]
-fn root_without_namespaces_runs_submissions_as_another_user() {
-    require!(host::root());
-    let env = require!(set_up()).with_container();
-    env.write("canary", "");
-    let tampering = TRY_TAMPERING.replace("CANARY", &env.file_path("canary").to_string_lossy());
-    add_hostile_build(&env, &format!("{tampering}assert os.getuid() != 0"));
-    env.write("class/amy/node.py", &format!("{tampering}{ECHO}"));
-
-    // A container lacks this capability by default.
-    let container = "PATH=/usr/bin:$PATH setpriv --bounding-set -sys_ptrace without";
-    for features in ["namespaces", "namespaces,landlock,pidfd-getfd"] {
-        for time in ["virtual", "real"] {
-            let command = format!("{container} {features} {GRADE} --sandbox auto --time {time}");
-            assert_scores(&env, &command, &[Some(10), Some(10)]);
-            assert_eq!(env.stdout("find graded ! -user root"), "");
-        }
-    }
-}
-
-#[test]
 fn toolchain_that_only_root_can_read_is_not_a_zero() {
     require!(host::root());
     require!(host::feature(Feature::LandlockForFiles));
@@ -143,7 +113,7 @@ fn toolchain_that_only_root_can_read_is_not_a_zero() {
 }
 
 #[test]
-fn exposed_grader_needs_consent_for_the_programs_of_others() {
+fn root_who_cannot_change_users_needs_consent() {
     let env = require!(set_up()).with_container();
     let as_user = if host::is_root() {
         "setpriv --bounding-set -setuid"

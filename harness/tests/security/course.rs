@@ -30,7 +30,10 @@ pub(super) enum User {
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Level {
     Full,
+    /// Landlock, but no namespaces.
     Partial,
+    /// Neither of them.
+    Bare,
 }
 
 /// Returns a suite item of 10 points. `more` is appended to its table.
@@ -88,6 +91,7 @@ impl Course {
             Level::Full if user == User::Ordinary => host::unprivileged_sandbox()?,
             Level::Full => host::full_sandbox()?,
             Level::Partial => host::feature(Feature::LandlockForFiles)?,
+            Level::Bare => host::virtual_time()?,
         }
 
         // The sandbox hides all of `/tmp`, so no attack could succeed there.
@@ -105,6 +109,7 @@ impl Course {
         let expected = match level {
             Level::Full => "full (not isolated",
             Level::Partial => "partial (not isolated: file-metadata",
+            Level::Bare => "partial (not isolated: files",
         };
         assert!(doctor.contains(expected), "{doctor}");
         Ok(course)
@@ -118,7 +123,7 @@ impl Course {
             fs::copy(binary(), &copy).unwrap();
         }
 
-        if self.level == Level::Partial {
+        if self.level != Level::Full {
             let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/container.c");
             let output = Command::new("cc")
                 .args([source, "-o"])
@@ -181,9 +186,11 @@ impl Course {
                 "--clear-groups",
             ]);
         }
-        if self.level == Level::Partial {
-            command.args(["container", "--without", "namespaces"]);
-        }
+        command.args(match self.level {
+            Level::Full => &[][..],
+            Level::Partial => &["container", "--without", "namespaces"],
+            Level::Bare => &["container", "--without", "namespaces,landlock,pidfd-getfd"],
+        });
 
         // Cargo's own directory has the real compiler, which needs no home directory.
         let rust = Path::new(env!("CARGO")).parent().unwrap().display();

@@ -49,6 +49,7 @@ mod builds;
 mod class;
 pub(crate) mod course;
 mod foreign_runs;
+mod hosts;
 mod machine;
 mod replays;
 mod sandbox;

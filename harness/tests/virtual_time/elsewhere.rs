@@ -96,7 +96,7 @@ fn set_up() -> Result<TestEnv, Skip> {
         unshare -m true || exec "$@"
         exec unshare -m sh -c 'for id in 0 4321; do
             install -d -o $id /tmp/splitbrain-$id
-            mount -t tmpfs -o uid=$id none /tmp/splitbrain-$id
+            mount -t tmpfs -o uid=$id,mode=700 none /tmp/splitbrain-$id
         done; exec "$@"' - "$@""#,
     );
     env.assert_succeeds(&format!("chmod 777 . && mkdir ci && cp {} tools", binary()));

@@ -13,6 +13,7 @@ mod rolling;
 mod scenario;
 mod targets;
 mod traffic;
+mod trust;
 mod validate;
 mod variation;
 
@@ -31,6 +32,7 @@ pub use fork::Fork;
 pub use nemesis::{PlannedFault, Trigger, Until};
 pub use omitted_ops::OmittedOps;
 pub use targets::{Aim, RareMessage};
+pub use trust::Trust;
 
 /// The plan of a run: its seed, options and fault schedule.
 ///
@@ -67,9 +69,12 @@ pub struct Plan {
     /// nanoseconds by its ID.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub switches: Option<BTreeMap<u64, u64>>,
-    /// Whether `grade` made the run. A replay then distrusts the program as `grade` did.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_graded: bool,
+    /// The trust in the programs. Every command that runs them again applies it.
+    #[serde(default = "Trust::own")]
+    pub trust: Trust,
+    /// For a submission, the absolute paths of the course that it must not read.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub private_paths: Vec<PathBuf>,
     /// A keyed hash of all other fields, by which `replay` recognizes the user's own plans.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub auth_tag: Option<String>,
@@ -176,7 +181,8 @@ impl Plan {
             fork: None,
             variation: 0,
             switches: None,
-            is_graded: false,
+            trust: Trust::Own,
+            private_paths: Vec::new(),
             auth_tag: None,
         };
         plan.faults = plan.scheduled_faults(resolve_scenario(&plan.options)?)?;
@@ -223,8 +229,9 @@ impl Plan {
             fork: _,
             variation: _,
             switches: _,
-            // This only restricts.
-            is_graded: _,
+            // These only restrict.
+            trust: _,
+            private_paths: _,
             // These are only compared.
             schema: _,
             version: _,

@@ -10,7 +10,7 @@ use crate::cli::output::{Output, Row};
 use crate::os;
 use crate::os::ProcessInfo;
 use crate::prepare::Runtime;
-use crate::program::sandbox_policy::Trust;
+use crate::program::sandbox_policy::{Isolation, Trust, host_remedy};
 use crate::supervisor::ClockMode;
 use crate::supervisor::cancellation::RunLimits;
 use crate::workers::{Executor, LimitFlags};
@@ -38,11 +38,12 @@ pub(crate) fn run(output: &Output) -> Result<Exit, FatalError> {
     let mut rows = vec![("cores".to_owned(), cores.to_string())];
     rows.extend(probe_virtual_time());
     rows.extend(probe_sandbox());
+    rows.extend(probe_isolation());
     rows.extend(probe_orphan_cleanup());
     rows.push(row("open files", &probe_open_file_limit()));
 
-    let mut settings = LimitFlags::without_arguments()?.init_sandbox(&[])?;
-    settings.trust = Trust::Graded;
+    let settings = LimitFlags::without_arguments()?.init_sandbox(&[])?;
+    let settings = settings.with_trust(Trust::Graded)?;
     let mut executor = Executor::new(RunLimits::default(), None, *output, &settings)?;
     for (program, package) in INTERPRETERS {
         rows.push(probe_interpreter(program, package));
@@ -155,6 +156,18 @@ fn probe_sandbox() -> Vec<Row> {
         if applies {
             rows.push(row("", message));
         }
+    }
+    rows
+}
+
+/// Names the row of `SECURITY.md` that applies to the submissions of a class on this machine.
+fn probe_isolation() -> Vec<Row> {
+    let isolation = Isolation::of(sandbox::Layers::probe());
+    let status = format!("run in the mode \"{isolation}\" of SECURITY.md");
+    let mut rows = vec![row("submissions", &status)];
+    if isolation == Isolation::SameUser {
+        let advice = format!("That needs --sandbox partial. {}", host_remedy());
+        rows.push(row("", &advice));
     }
     rows
 }

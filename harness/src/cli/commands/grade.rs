@@ -25,7 +25,7 @@ use crate::grade::layout::SubmissionLayout;
 use crate::grade::worker::{GivenProgram, GradeTask, given_access, grade_all, submission_access};
 use crate::grade::{GradeTarget, SuiteSource, most_relevant_run, unprepared_grade};
 use crate::prepare::{BuildOptions, PrepareError, is_project};
-use crate::program::sandbox_policy::{WorkerAccess, is_shared, require_protected_grader};
+use crate::program::sandbox_policy::{Trust, WorkerAccess, is_shared};
 use crate::program::{Program, Settings};
 use crate::run::store::{DEFAULT_STORE_DIR, result_dir};
 use crate::workers::Executor;
@@ -148,15 +148,23 @@ impl GradeArgs {
         Ok(())
     }
 
-    /// Returns whether `--bin` is a student's submission on Gradescope or GitHub Classroom. It is
-    /// not if the user names Splitbrain itself, to try the setup with a reference node.
-    fn is_autograder(&self) -> bool {
+    /// Returns the trust in the programs. On Gradescope or GitHub Classroom, `--bin` is a student's
+    /// submission, unless the user names Splitbrain itself to try the setup with a reference node.
+    fn trust(&self) -> Trust {
         let current_exe = std::env::current_exe().ok();
         let is_splitbrain = match &self.program.bin {
             Some(bin) => bin == Path::new("splitbrain") || Some(bin) == current_exe.as_ref(),
             None => false,
         };
-        self.program.reports.is_for_autograder() && self.all.is_none() && !is_splitbrain
+        let is_submission = match self.all {
+            Some(_) => !self.dry_run,
+            None => self.program.reports.is_for_autograder() && !is_splitbrain,
+        };
+        if is_submission {
+            Trust::Submission
+        } else {
+            Trust::Graded
+        }
     }
 }
 
@@ -185,10 +193,8 @@ pub(crate) fn run(
     let suite = source.load(settings)?;
     let program = args.to_program(&suite);
     args.validate(program.as_ref(), settings)?;
-    if args.is_autograder() || (args.all.is_some() && !args.dry_run) {
-        require_protected_grader(settings)
-            .map_err(|error| FatalError::new(Exit::Config, error.to_string()))?;
-    }
+    // A refusal must come before anything is unpacked or written.
+    settings.with_trust(args.trust())?;
 
     // With a fixed default, a student sees the score that the teacher will, and a class resumes.
     let seed = args.program.seed.unwrap_or(Seed(1));
@@ -250,14 +256,15 @@ fn grade_program(
     let mut live = LiveGrade::start(suite, reports, output)?;
     let document = match access {
         Ok(mut access) => {
-            access.needs_own_user = args.is_autograder();
+            access.hidden.extend(reports.files());
+            access.hidden.extend(reports.gradescope_metadata());
             access.writable.push(dir.clone());
             let task = GradeTask {
                 suite: source,
                 target,
                 subject,
                 dir: dir.clone(),
-                is_submission: args.is_autograder(),
+                trust: args.trust(),
                 is_watched: output.progress || output.verbose,
                 steps: BTreeMap::new(),
                 spent: Duration::ZERO,

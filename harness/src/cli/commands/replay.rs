@@ -17,6 +17,7 @@ use crate::cli::flags::rerun_program::RerunProgram;
 use crate::cli::output::{DETAIL_INDENT, Output, cannot_create};
 use crate::cli::{FatalError, store};
 use crate::driver::virtual_time::capture::Capture;
+use crate::program::sandbox_policy::Trust;
 use crate::program::{Program, Settings};
 use crate::rerun::replay::runner::{Replay, Replayer};
 use crate::rerun::replay::{format_report, replay_verdict};
@@ -161,12 +162,13 @@ fn replay_run(
     Ok(exit)
 }
 
-/// A plan that is ready to run as a regression test.
+/// A plan that runs as a regression test.
 struct RegressionTest {
-    program: Program,
     plan: Plan,
     file: PathBuf,
-    settings: Settings,
+    /// The built program with its settings. A submission is built only when its turn comes, because
+    /// it occupies a user for as long as it exists.
+    built: Option<(Program, Settings)>,
 }
 
 /// Reads the plans that the arguments name, and builds their programs.
@@ -188,15 +190,14 @@ fn load_tests(args: &ReplayArgs, settings: &Settings) -> Result<Vec<RegressionTe
 
         for file in files {
             let plan = plan_file::load(&file, None)?;
-            let (program, settings) = args
-                .program
-                .resolve_plan(&plan, &file, &args.runs, settings)?;
-            tests.push(RegressionTest {
-                program,
-                plan,
-                file,
-                settings,
-            });
+            let mut built = None;
+            if plan.trust != Trust::Submission {
+                built = Some(
+                    args.program
+                        .resolve_plan(&plan, &file, &args.runs, settings)?,
+                );
+            }
+            tests.push(RegressionTest { plan, file, built });
         }
     }
     Ok(tests)
@@ -213,8 +214,14 @@ fn replay_plans(
 
     let mut verdicts = Vec::new();
     for (number, test) in (1_u32..).zip(&tests) {
-        executor.settings = test.settings.clone();
-        let mut replayer = args.replayer(&test.program, &mut executor);
+        let (program, own_settings) = match &test.built {
+            Some(built) => built.clone(),
+            None => args
+                .program
+                .resolve_plan(&test.plan, &test.file, &args.runs, settings)?,
+        };
+        executor.settings = own_settings;
+        let mut replayer = args.replayer(&program, &mut executor);
         if tests.len() > 1
             && let Some(out) = &mut replayer.out
         {

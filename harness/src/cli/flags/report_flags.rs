@@ -129,6 +129,17 @@ impl ReportFlags {
         files
     }
 
+    /// Returns the places of the file in which Gradescope lists the student's earlier results.
+    pub(crate) fn gradescope_metadata(&self) -> Vec<PathBuf> {
+        let dirs = self
+            .gradescope
+            .iter()
+            .flat_map(|file| file.ancestors().skip(1));
+        dirs.take(2)
+            .map(|dir| dir.join("submission_metadata.json"))
+            .collect()
+    }
+
     /// Returns the paths of the requested files that can hold only one result.
     fn report_files(&self) -> Vec<PathBuf> {
         let flags = [

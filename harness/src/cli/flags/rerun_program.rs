@@ -14,9 +14,9 @@ use crate::cli::output::Output;
 use crate::cli::program::bin_parser;
 use crate::cli::store::unpack_if_bundle;
 use crate::cli::{FatalError, scenario};
-use crate::os::terminal::Stream;
+use crate::os::terminal::{self, Stream};
 use crate::prepare::{UntrustedPart, kept_copy, refuse_outward_link};
-use crate::program::sandbox_policy::Trust;
+use crate::program::sandbox_policy::{file_modes, prepare_process};
 use crate::program::{Program, Settings, program_argv, split_entry};
 use crate::rerun::replay::restore::restore;
 use crate::run::plan_file;
@@ -132,11 +132,10 @@ impl RerunProgram {
 
         let is_trusted =
             is_own || self.confirm(plan, &program, &file, command, &[run.to_owned()])?;
-        let mut settings = settings.clone();
+        let mut settings = settings_for(plan, settings)?;
         if is_trusted && let Some(variables) = recorded.variables(&settings) {
             settings.set_variables(variables);
         }
-        settings.trust = Trust::of_run(plan.is_graded);
         // Even the length of a path can change the order of threads.
         settings.project_path = recorded
             .environment
@@ -159,8 +158,7 @@ impl RerunProgram {
         if !plan_file::is_own(plan, settings) {
             self.confirm(plan, &program, file, "replay", operands)?;
         }
-        let mut settings = settings.clone();
-        settings.trust = Trust::of_run(plan.is_graded);
+        let settings = settings_for(plan, settings)?;
         let program = restore_submission(program, file, &settings)?;
         Ok((self.prepare(plan, program, file, &settings)?, settings))
     }
@@ -231,7 +229,7 @@ impl RerunProgram {
             return Err(FatalError::new(Exit::NoInput, error).with_hint(&hint));
         }
 
-        if plan.is_graded {
+        if plan.trust.is_graded() {
             // The recorded paths contain names that the submission chose.
             for (_, path) in paths_by_flag {
                 refuse_outward_link(path, UntrustedPart::Unknown, settings)
@@ -275,6 +273,24 @@ impl RerunProgram {
             "{warning}\nTo continue, {advice}:\n  splitbrain {command} {run} --trust"
         )))
     }
+}
+
+/// Returns the settings under which the programs of `plan` run again. A program of `--bin` or
+/// `--dir` gets them too, because it is usually another version of the same submission.
+fn settings_for(plan: &Plan, settings: &Settings) -> Result<Settings, FatalError> {
+    let mut settings = settings.with_trust(plan.trust)?;
+    // A stranger's plan must not choose the files whose modes change.
+    if plan_file::is_own(plan, &settings) {
+        settings.private_paths.clone_from(&plan.private_paths);
+    } else {
+        file_modes::refuse_unknown_course(&settings)?;
+    }
+    if let Some(notice) = file_modes::close_course(&settings)? {
+        terminal::eprintln(&notice);
+    }
+
+    prepare_process(&settings)?;
+    Ok(settings)
 }
 
 /// Unpacks the files of a student, if `program` has run in a class. `record` is its run or plan.

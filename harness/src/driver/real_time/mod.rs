@@ -24,7 +24,6 @@ use crate::supervisor::cancellation::EXIT_GRACE_PERIOD;
 use crate::supervisor::{
     NodeEvent, NodeEventKind, ProcessExit, ProcessState, SendError, StderrLog, Supervisor,
 };
-pub(crate) use ports::port_lock_dir;
 pub(crate) use proxy::Proxy;
 
 /// Capacity of the channel from the supervisor to the engine, in events.

@@ -31,6 +31,7 @@ use super::worker::{GradeListener, GradeTask, grade_all, suite_access};
 use super::{GradeRequest, SuiteSource, placeholder_grade};
 use crate::error::FatalError;
 use crate::program::Settings;
+use crate::program::sandbox_policy::Trust;
 use crate::run::store::{result_dir, stored_results};
 use crate::workers::{EventLog, Executor, ProgressLine, Reporter};
 pub(crate) use dry_run::SubmissionPlan;
@@ -213,7 +214,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
 
         let mut access = suite_access(&self.template, &entry.options, &entry.args, settings);
         access.hidden = vec![self.location.clone(), self.dir.clone()];
-        access.needs_own_user = true;
+        access.hidden.extend_from_slice(&self.request.report_files);
         access.writable.push(dir.clone());
         for upload in &entry.uploads {
             if let Ok(path) = std::path::absolute(upload.path()) {
@@ -229,7 +230,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
                 layout: self.layout.clone(),
             },
             dir,
-            is_submission: true,
+            trust: Trust::Submission,
             is_watched: false,
             steps: BTreeMap::new(),
             spent: Duration::ZERO,

@@ -2,6 +2,7 @@
 //!
 //! - `access`: the paths that the worker needs.
 //! - `budget`: the limit on the total time.
+//! - `isolation`: what the parent must do to keep submissions apart.
 //! - `notices`: the progress that the worker reports.
 //! - `queue`: replaces workers that die, and retries after faults of the machine.
 //! - `project`: finds and builds the programs of a submission.
@@ -10,6 +11,7 @@
 mod access;
 mod budget;
 mod given;
+mod isolation;
 mod notices;
 mod project;
 mod queue;
@@ -97,9 +99,8 @@ pub(crate) struct GradeTask<S, P> {
     pub(crate) subject: P,
     /// The directory of the results.
     pub(crate) dir: PathBuf,
-    /// Whether someone other than the user wrote the programs. They then see neither the reference
-    /// nodes nor the files of the suite.
-    pub(crate) is_submission: bool,
+    /// A submission sees neither the reference nodes nor the files of the suite.
+    pub(crate) trust: Trust,
     /// Whether the parent shows the progress within runs.
     pub(crate) is_watched: bool,
     /// The steps that earlier attempts have settled, by directory.
@@ -115,12 +116,12 @@ impl<S: SuiteSource, P: Subject> Task for GradeTask<S, P> {
     type Notice = GradeNotice;
     type Output = GradeDocument;
 
-    fn access(&self) -> Option<&WorkerAccess> {
-        Some(&self.access)
+    fn confinement(&self) -> Option<(Trust, &WorkerAccess)> {
+        Some((self.trust, &self.access))
     }
 
     fn hidden_paths(&self, settings: &Settings) -> Vec<PathBuf> {
-        if self.is_submission {
+        if self.trust == Trust::Submission {
             settings.sources.read_files()
         } else {
             Vec::new()
@@ -128,8 +129,7 @@ impl<S: SuiteSource, P: Subject> Task for GradeTask<S, P> {
     }
 
     fn execute(self, _: &Path, executor: &mut Executor) -> Result<GradeDocument, FatalError> {
-        if self.is_submission {
-            executor.settings.trust = Trust::Submission;
+        if self.trust == Trust::Submission {
             os::set_inherited_mark();
         }
         executor.block_on(async |stop, settings| self.grade(stop, settings).await)

@@ -9,7 +9,6 @@ use super::{GradeTask, Prepared, Subject};
 use crate::grade::layout::SubmissionLayout;
 use crate::grade::{GradeTarget, SuiteSource};
 use crate::prepare::{BuildOptions, PrepareError, Workspace, run_in_place};
-use crate::program::sandbox_policy::host_user;
 use crate::program::{Program, join_entry};
 use crate::supervisor::cancellation::RunLimits;
 
@@ -33,7 +32,7 @@ impl Project<'_> {
         limits: RunLimits,
     ) -> Result<Prepared, PrepareError> {
         let workspace = &self.workspace;
-        let may_use_original = !host_user::obeys_modes(&workspace.settings);
+        let may_use_original = workspace.settings.host_user().is_none();
         let unchanged_dir = self
             .original
             .filter(|dir| may_use_original && workspace.is_exact_copy_of(dir));

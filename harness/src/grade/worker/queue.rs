@@ -2,7 +2,8 @@
 //!
 //! A worker that dies costs only the step that it was running, because a new worker continues
 //! after that step. Steps that the machine may have spoiled are tried once more at the end, alone,
-//! because another submission may have used up the disk, the memory or the CPU.
+//! because another submission may have used up the disk, the memory or the CPU. So are failed
+//! builds, which share the quotas of their user with other workers.
 
 use std::collections::VecDeque;
 use std::os::unix::process::ExitStatusExt;
@@ -10,11 +11,12 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use nix::libc::SIGKILL;
-use results::document::{GradeDocument, ItemCause};
+use results::document::{GradeDocument, ItemCause, ItemResult};
 use results::quote::escape_and_truncate_end;
 use results::run_dir::remove_tree;
 use workloads::suite::Suite;
 
+use super::isolation::isolate_submissions;
 use super::{GradeNotice, GradeTask, Subject};
 use crate::error::FatalError;
 use crate::grade::{StepOutcome, SuiteSource};
@@ -38,10 +40,12 @@ pub(crate) fn grade_all<S: SuiteSource, P: Subject>(
     listener: &mut dyn GradeListener,
     executor: &mut Executor,
 ) -> Result<(), FatalError> {
+    isolate_submissions(&tasks, executor)?;
     let mut queue = GradeQueue {
         pending: (0..tasks.len()).collect(),
         retries: VecDeque::new(),
         is_retrying: false,
+        is_parallel: tasks.len() > 1 && executor.max_workers > 1,
         current_steps: vec![None; tasks.len()],
         start_times: vec![None; tasks.len()],
         tasks,
@@ -61,6 +65,8 @@ struct GradeQueue<'a, S, P> {
     pending: VecDeque<usize>,
     retries: VecDeque<usize>,
     is_retrying: bool,
+    /// Whether first attempts run at the same time.
+    is_parallel: bool,
     suite: &'a Suite,
     settings: Settings,
     listener: &'a mut dyn GradeListener,
@@ -117,32 +123,35 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
         index: usize,
         result: TaskResult<Self::Task>,
     ) -> Result<(), FatalError> {
-        let task = &mut self.tasks[index];
         let current_step = self.current_steps[index].take();
         let grade = match (result, current_step) {
             (Ok(grade), _) => grade,
             (Err(error), Some(step)) => {
                 // The files are incomplete, and may be what has reached the limit.
                 let _ = remove_tree(&step);
-                task.steps.insert(step, aborted_by(&error));
+                self.tasks[index].steps.insert(step, aborted_by(&error));
                 self.pending.push_front(index);
                 return Ok(());
             }
             // Even if every item has a result, only a worker can complete the grade.
-            (Err(error), None) if !self.is_retrying && is_worth_retrying(&aborted_by(&error)) => {
+            (Err(error), None)
+                if !self.is_retrying && self.is_worth_retrying(&aborted_by(&error)) =>
+            {
                 self.retry_later(index);
                 return Ok(());
             }
             (Err(error), None) => {
+                let task = &self.tasks[index];
                 task.grade_without_worker(self.suite, &aborted_by(&error), &self.settings)
             }
         };
 
-        if grade.is_worth_retrying() && !grade.interrupted && !self.is_retrying {
+        let is_doubtful = grade.items.iter().any(|item| self.is_doubtful(item));
+        if is_doubtful && !grade.interrupted && !self.is_retrying {
             self.retry_later(index);
             return Ok(());
         }
-        task.steps.clear();
+        self.tasks[index].steps.clear();
         self.listener.on_grade(index, grade)
     }
 }
@@ -150,10 +159,24 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
 impl<S, P> GradeQueue<'_, S, P> {
     /// Queues a task again, and forgets the steps that the machine may have spoiled.
     fn retry_later(&mut self, index: usize) {
-        let steps = &mut self.tasks[index].steps;
-        steps.retain(|_, outcome| !is_worth_retrying(outcome));
+        let mut steps = std::mem::take(&mut self.tasks[index].steps);
+        steps.retain(|_, outcome| !self.is_worth_retrying(outcome));
+        self.tasks[index].steps = steps;
         self.start_times[index] = None;
         self.retries.push_back(index);
+    }
+
+    fn is_worth_retrying(&self, outcome: &StepOutcome) -> bool {
+        match outcome {
+            StepOutcome::Finished(result) => self.is_doubtful(result),
+            StepOutcome::Aborted { cause, .. } => cause.is_worth_retrying(),
+        }
+    }
+
+    /// Returns whether the machine or another submission may have spoiled `item`.
+    fn is_doubtful(&self, item: &ItemResult) -> bool {
+        item.is_worth_retrying()
+            || (self.is_parallel && item.leaves().into_iter().any(has_failed_build))
     }
 }
 
@@ -199,9 +222,11 @@ fn aborted_by(error: &WorkerError) -> StepOutcome {
     }
 }
 
-fn is_worth_retrying(outcome: &StepOutcome) -> bool {
-    match outcome {
-        StepOutcome::Finished(result) => result.is_worth_retrying(),
-        StepOutcome::Aborted { cause, .. } => cause.is_worth_retrying(),
-    }
+fn has_failed_build(leaf: &ItemResult) -> bool {
+    const BUILD_FAILED: &str = "build-failed";
+
+    let checks = leaf.failed_run().into_iter().flat_map(|run| &run.checks);
+    let mut anomalies = checks.flat_map(|check| &check.anomalies);
+    leaf.cause.as_ref() == BUILD_FAILED
+        || anomalies.any(|anomaly| anomaly.kind.as_str() == BUILD_FAILED)
 }

@@ -40,9 +40,10 @@ impl CacheEntry {
     /// Locks the entry for a fingerprint. Blocks while another process holds it.
     pub(crate) fn lock(fingerprint: &str, settings: &Settings) -> io::Result<Self> {
         let name = entry_name(&fingerprint);
-        let dir = match &settings.worker {
-            Some(worker) => worker.cache_dir.join(name),
-            None => find_entry(&user_cache(PROGRAMS_CACHE)?, &name),
+        let dir = match (&settings.worker, settings.host_user()) {
+            (Some(worker), _) => worker.cache_dir.join(name),
+            (None, Some(user)) => user.cache_dir().join(name),
+            (None, None) => find_entry(&user_cache(PROGRAMS_CACHE)?, &name),
         };
         keep_until_exit(&dir)?;
         let lock = File::create(dir.with_added_extension(BUILD_LOCK_EXTENSION))?;

@@ -21,6 +21,7 @@ use std::path::{Path, PathBuf};
 
 use results::run_dir::remove_tree;
 
+use crate::program::sandbox_policy::{file_modes, host_user};
 pub(crate) use cache::{CacheEntry, private_cache};
 pub(crate) use command::{BuildCommand, shell_program, wall_limit_of_command};
 use download::PendingBuild;
@@ -60,6 +61,7 @@ impl Builder {
         mut command: BuildCommand<'_>,
         dependencies: Option<&Dependencies>,
     ) -> Result<(), CommandError> {
+        file_modes::close_builds(command.settings)?;
         command.program.is_offline = self.is_offline;
         let downloads_dir = self.work_dir.join(DOWNLOADS_DIR);
         let mut build = PendingBuild::new(&mut command, &downloads_dir);
@@ -77,6 +79,7 @@ impl Builder {
         let result = real_time::run(&command).await;
         // Files that cannot be deleted only waste space.
         let _ = remove_tree(&java_caches);
+        file_modes::freeze(&self.work_dir, command.settings)?;
         let Err(mut error) = result else {
             return Ok(());
         };
@@ -102,7 +105,12 @@ impl Builder {
         command: &BuildCommand<'_>,
         seed: u64,
     ) -> Result<Vec<String>, CommandError> {
-        virtual_time::run(command, seed, &self.work_dir).await
+        file_modes::close_builds(command.settings)?;
+        let result = virtual_time::run(command, seed, &self.work_dir).await;
+
+        host_user::clean_up(command.settings)?;
+        file_modes::freeze(&self.work_dir, command.settings)?;
+        result
     }
 }
 

@@ -9,6 +9,7 @@ use workloads::event::ExitStatus;
 use super::command::{BuildCommand, CommandEnd, wall_limit_of_command};
 use super::error::CommandError;
 use crate::os::deadline;
+use crate::program::sandbox_policy::host_user;
 use crate::supervisor::{NodeEvent, NodeEventKind, StderrLog, Supervisor, kill_strays};
 
 /// A command has stalled if it gets less than one part in this many of a CPU.
@@ -44,6 +45,7 @@ pub(super) async fn run(command: &BuildCommand<'_>) -> Result<(), CommandError> 
     };
     supervisor.shutdown().await;
     kill_strays(command.settings);
+    host_user::clean_up(command.settings)?;
 
     let output = [stdout.tail(), supervisor.stderr_tail(NODE)].concat();
     command.result(end, output)

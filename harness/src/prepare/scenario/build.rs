@@ -195,7 +195,7 @@ async fn run_steps(
         };
 
         let execution = async {
-            if step.kind == StepKind::GoBuild && programs.settings.trust.is_graded() {
+            if step.kind == StepKind::GoBuild && programs.settings.trust().is_graded() {
                 builder
                     .run(go_setup(&command, programs.detects_races), None)
                     .await?;

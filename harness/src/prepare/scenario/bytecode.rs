@@ -39,7 +39,7 @@ impl Bytecode {
             .map(|entry| entry.path())
             .filter(|dir| lookup::is_file(dir.join("pyvenv.cfg")))
             .min();
-        let Some(environment) = environment.filter(|_| !settings.trust.is_graded()) else {
+        let Some(environment) = environment.filter(|_| !settings.trust().is_graded()) else {
             return Ok(bytecode);
         };
 

@@ -74,7 +74,7 @@ impl Checkout {
                 || is_replaced_test(relative, given_files)
             {
                 Placement::Omit
-            } else if is_dir && !settings.trust.is_graded() {
+            } else if is_dir && !settings.trust().is_graded() {
                 place_directory(path, command)
             } else {
                 Placement::Copy
@@ -85,7 +85,7 @@ impl Checkout {
                 if is_dir {
                     walk.skip_current_dir();
                 }
-            } else if !settings.trust.is_graded() {
+            } else if !settings.trust().is_graded() {
                 managers.extend(PackageManager::of_manifest(entry.file_name()));
             }
         }

@@ -79,7 +79,7 @@ impl<'a> Programs<'a> {
 
         // A grade must not depend on a path, and a directory such as `/tmp` holds the run itself.
         self.has_layers = clock.is_virtual()
-            && !self.settings.trust.is_graded()
+            && !self.settings.trust().is_graded()
             && !is_shared(&checkout.top)
             && files.is_empty();
         self.checkout = Some(checkout);
@@ -271,7 +271,7 @@ impl<'a> Programs<'a> {
             (None, Some(adapter)) => self.expand(process, &adapter.command, &adapter.env, shipped),
             (None, None) => unreachable!("only an adapter has no [[process]]"),
         };
-        if self.detects_races && self.settings.trust.is_graded() {
+        if self.detects_races && self.settings.trust().is_graded() {
             program
                 .env
                 .push(("GORACE".to_owned(), "halt_on_error=1".to_owned()));
@@ -355,7 +355,7 @@ impl FileResolver<'_> {
 
     fn find_in_project(&self, word: &str, settings: &Settings) -> Option<PathBuf> {
         let file = self.project?.join(word);
-        if settings.trust.is_graded() && !is_plain_path(word) {
+        if settings.trust().is_graded() && !is_plain_path(word) {
             return None;
         }
 

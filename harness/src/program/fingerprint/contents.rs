@@ -57,7 +57,7 @@ impl ReadBudget {
         let mut budget = Self {
             remaining_bytes: MAX_READ_BYTES,
         };
-        if settings.trust.is_graded() {
+        if settings.trust().is_graded() {
             budget.distrust();
         }
         budget

@@ -97,7 +97,7 @@ impl TreeWalk<'_> {
 
         // The links of a submission grant no access.
         if matches!(self.selection, Selection::Readable)
-            && !self.fingerprint.settings.trust.is_graded()
+            && !self.fingerprint.settings.trust().is_graded()
         {
             for link in &self.links {
                 let is_inside = link

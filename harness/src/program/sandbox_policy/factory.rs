@@ -8,8 +8,9 @@ use nix::unistd::Pid;
 use sandbox::{Access, Policy, Sandbox, View};
 use workloads::event::{ResourceLimit, StartError};
 
+use super::host_user::HostUser;
 use super::shadow_memory::has_shadow_memory;
-use super::{disk_limit_bytes, files, host_user, is_within, memory_limit_bytes};
+use super::{disk_limit_bytes, file_modes, files, host_user, is_within, memory_limit_bytes};
 use crate::os;
 use crate::program::{Grant, Program, Settings};
 
@@ -146,6 +147,7 @@ impl SandboxFactory {
             }
         }
 
+        file_modes::open_builds(&view, &self.settings)?;
         self.hand_over_files(node_dir)?;
 
         let policy = Policy {
@@ -154,8 +156,8 @@ impl SandboxFactory {
             has_network: dir.is_some() && !self.is_traced && !self.program.is_offline,
             is_traced: self.is_traced,
             is_unprivileged,
-            host_user: host_user::id(&self.settings),
-            has_plain_files: self.settings.trust.is_graded(),
+            host_user: self.settings.host_user().map(HostUser::ids),
+            has_plain_files: self.settings.trust().is_graded(),
             max_file_bytes: disk_limit_bytes(&self.settings),
             max_memory_bytes: if self.has_shadow_memory {
                 u64::MAX
@@ -192,7 +194,7 @@ impl SandboxFactory {
             sandbox::transfer_files(path, 0, user)?;
         }
         for path in writable.iter().chain(&readable) {
-            host_user::check_access(path, &self.settings).map_err(io::Error::other)?;
+            file_modes::check_access(path, &self.settings).map_err(io::Error::other)?;
         }
         Ok(())
     }

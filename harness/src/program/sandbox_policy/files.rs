@@ -1,7 +1,6 @@
 //! Selects the files that a sandboxed program can read: the system, runtimes with their packages,
 //! and its own folder.
 
-use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
@@ -10,7 +9,8 @@ use results::untrusted::UntrustedDir;
 use sandbox::{Access, TMP_DIRS, View, lookup};
 
 use super::env_vars::{python_user_base, runtime_dirs};
-use super::{Trust, python};
+use super::work_root::{shared_work_root, work_root};
+use super::{grading, python};
 use crate::os::dir_entries;
 use crate::program::environment::env_var;
 use crate::program::files::private_paths;
@@ -106,7 +106,7 @@ pub(super) fn build_view(program: &Program, nodes_dir: &Path, settings: &Setting
     }
 
     add_program(&mut view, program, settings);
-    if program.is_test_command && !settings.trust.is_graded() {
+    if program.is_test_command && !settings.trust().is_graded() {
         add_linked_tools(&mut view, settings);
     }
     if program.dir.is_some() {
@@ -116,9 +116,10 @@ pub(super) fn build_view(program: &Program, nodes_dir: &Path, settings: &Setting
     view.set_access(Access::Read, &settings.flags.sandbox_read);
 
     view.set_access(Access::Hidden, state_dir());
-    view.set_access(Access::Hidden, [work_root(settings), nodes_dir.to_owned()]);
-    if settings.trust == Trust::Submission {
-        view.set_access(Access::Hidden, super::grading::installed_binaries(settings));
+    view.set_access(Access::Hidden, work_root(settings));
+    view.set_access(Access::Hidden, [nodes_dir]);
+    if grading::is_grading_submission(settings) {
+        view.set_access(Access::Hidden, grading::installed_binaries(settings));
     }
     view
 }
@@ -199,7 +200,7 @@ fn is_teachers_file(grant: &Grant, settings: &Settings) -> bool {
     let Grant::Named(path) = grant else {
         return false;
     };
-    settings.trust.is_graded() && lookup::is_file(path) && !is_in_search_path(path, settings)
+    settings.trust().is_graded() && lookup::is_file(path) && !is_in_search_path(path, settings)
 }
 
 /// Exposes a path that the user named, with the files next to it.
@@ -357,7 +358,9 @@ pub(crate) fn user_cache(name: &str) -> io::Result<PathBuf> {
     }
 
     // The home directory may be read-only, as in some containers.
-    create_private_dir(shared_work_root().with_extension(name))
+    let dir = shared_work_root()?.join(name);
+    fs::create_dir_all(&dir)?;
+    Ok(dir)
 }
 
 /// Returns the `splitbrain` subdirectory of the XDG base directory in `variable`. The base defaults
@@ -368,37 +371,6 @@ fn xdg_dir(variable: &str, home_fallback: &str) -> Option<PathBuf> {
         _ => env::home_dir()?.join(home_fallback),
     };
     Some(base.join("splitbrain"))
-}
-
-/// Returns the per-user directory for runs in virtual time. Each concurrent run keeps its working
-/// directories in its own numbered subdirectory.
-pub(crate) fn work_root(settings: &Settings) -> PathBuf {
-    match &settings.worker {
-        Some(worker) => worker.scratch_dir.clone(),
-        None => shared_work_root(),
-    }
-}
-
-fn shared_work_root() -> PathBuf {
-    format!("/tmp/splitbrain-{}", nix::unistd::geteuid()).into()
-}
-
-/// Creates `dir` with mode 0700 if it is missing, and checks that the current user owns it.
-pub(crate) fn create_private_dir(dir: PathBuf) -> io::Result<PathBuf> {
-    match fs::DirBuilder::new().mode(0o700).create(&dir) {
-        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
-        _ => {}
-    }
-
-    let metadata = fs::symlink_metadata(&dir)?;
-    if metadata.is_dir() && metadata.uid() == nix::unistd::geteuid().as_raw() {
-        return Ok(dir);
-    }
-    let message = format!(
-        "{} is not a directory owned by the current user",
-        dir.display()
-    );
-    Err(io::Error::other(message))
 }
 
 /// Returns the copy of a submission or of a built project that contains `path`.

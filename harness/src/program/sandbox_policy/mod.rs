@@ -7,11 +7,14 @@ mod aliases;
 mod disk;
 mod env_vars;
 mod factory;
+pub(crate) mod file_modes;
 mod files;
 mod grading;
 pub(crate) mod host_user;
+mod isolation;
 mod python;
 mod shadow_memory;
+mod work_root;
 mod worker;
 
 use std::path::{Path, PathBuf};
@@ -28,17 +31,22 @@ use crate::os;
 use crate::program::Settings;
 pub(crate) use aliases::{COMMAND_DIRS, command_dir, is_installed, is_system_path, path_aliases};
 pub(crate) use disk::{BUILD_DISK_FACTOR, discard_large_dir, exceeded_disk_limit};
+pub(crate) use engine::plan::Trust;
 pub(crate) use env_vars::{
     current_environment, input_variables, pass_compiler_variables, passthrough_names,
     program_environment, recorded_environment,
 };
 pub(crate) use factory::SandboxFactory;
 pub(crate) use files::{
-    SUBMISSION_MARKER_EXTENSION, cache_dir, create_private_dir, is_in_search_path, is_shared,
-    is_within, state_dir, submission_root, user_cache, work_root,
+    SUBMISSION_MARKER_EXTENSION, cache_dir, is_in_search_path, is_shared, is_within, state_dir,
+    submission_root, user_cache,
 };
-pub(crate) use grading::{Trust, is_started_by_grader};
+pub(crate) use grading::is_started_by_grader;
+pub(crate) use isolation::{Isolation, IsolationError, has_consent, host_remedy};
 pub(crate) use shadow_memory::{has_dynamic_symbol, has_shadow_memory};
+#[cfg(test)]
+pub(crate) use work_root::lock_free_slot;
+pub(crate) use work_root::{Slot, lock_user_slot};
 pub(crate) use worker::{WorkerAccess, find_outward_link};
 
 /// Default of `--memory-limit`.
@@ -81,7 +89,7 @@ pub(crate) struct SandboxFlags {
 enum SandboxMode {
     /// Use every protection that this machine supports.
     Auto,
-    /// Like auto, but grade submissions even if they could forge their results.
+    /// Like auto, but run submissions even without namespaces or a user of their own.
     Partial,
     /// Require a full sandbox.
     On,
@@ -100,12 +108,6 @@ pub(crate) enum SandboxFlagsError {
         gaps.join(", ")
     )]
     PartialSandbox { gaps: Vec<&'static str> },
-    #[error(
-        "the sandbox on this machine cannot keep a submission from {0}.\n\
-         Run `splitbrain doctor` to see what it lacks, or grade as root in a Linux container. To \
-         accept the risk, pass --sandbox partial"
-    )]
-    ExposedGrader(&'static str),
 }
 
 /// Parses the argument of `--sandbox-read`.
@@ -135,7 +137,7 @@ pub(crate) fn granted_paths(settings: &Settings) -> Vec<PathBuf> {
 /// to any later command on one of its runs or copies.
 pub(crate) fn builds_offline(source: &Path, settings: &Settings) -> bool {
     let is_allowed = settings.flags.build_network;
-    let is_untrusted = settings.trust.is_graded() || submission_root(source).is_some();
+    let is_untrusted = settings.trust().is_graded() || submission_root(source).is_some();
     let is_enforced = settings
         .layers
         .is_some_and(|layers| layers.namespaces || layers.seccomp);
@@ -187,27 +189,13 @@ impl SandboxFlags {
     }
 }
 
-/// Checks that submissions cannot interfere with their grader, unless the user accepts that.
-pub(crate) fn require_protected_grader(settings: &Settings) -> Result<(), SandboxFlagsError> {
-    let layers = settings.layers.unwrap_or_default();
-    if settings.flags.sandbox != SandboxMode::Auto || layers.can_change_user {
-        Ok(())
-    } else if !layers.isolates_files() {
-        Err(SandboxFlagsError::ExposedGrader("changing the results"))
-    } else if !layers.isolates_signals() {
-        Err(SandboxFlagsError::ExposedGrader("killing the grader"))
-    } else {
-        Ok(())
-    }
-}
-
 /// Raises the open file limit of this process, and hides its memory from sandboxed programs.
 pub(crate) fn prepare_process(settings: &Settings) -> std::io::Result<()> {
     os::raise_open_file_limit();
     if settings.layers.is_some() {
         os::set_non_dumpable()?;
     }
-    if host_user::obeys_modes(settings) {
+    if settings.host_user().is_some() {
         // Programs must be able to read their copies, but not to change the results.
         umask(Mode::S_IWGRP | Mode::S_IWOTH);
     }
@@ -239,6 +227,8 @@ pub(crate) fn format_flags(settings: &Settings) -> String {
     }
     if flags.sandbox == SandboxMode::Off {
         text += " --sandbox off";
+    } else if isolation::needs_consent(settings) {
+        text += " --sandbox partial";
     }
     text
 }
@@ -293,7 +283,7 @@ pub(crate) fn find_restriction(error: &str, settings: &Settings) -> Option<Sandb
     ];
     const IPC_NAMES: [&str; 3] = ["shmget", "semget", "shared memory segment"];
 
-    if settings.trust == Trust::Submission && error.contains("splitbrain:") {
+    if settings.trust() == Trust::Submission && error.contains("splitbrain:") {
         return Some(SandboxRestriction::Harness);
     }
     // The other restrictions apply only in a sandbox.

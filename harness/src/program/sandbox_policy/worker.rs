@@ -10,7 +10,8 @@ use std::process::Command;
 use sandbox::{Access, Sandbox, lookup};
 
 use super::files::{add_node_packages, add_program, base_view, is_in_search_path};
-use super::{cache_dir, state_dir, work_root};
+use super::work_root::work_root;
+use super::{cache_dir, state_dir};
 use crate::program::{Program, Settings};
 
 /// The paths that a worker needs besides the toolchains. The user has named all of them.
@@ -27,8 +28,6 @@ pub(crate) struct WorkerAccess {
     pub(crate) writable: Vec<PathBuf>,
     /// Directories that stay hidden even if they are next to one of the programs.
     pub(crate) hidden: Vec<PathBuf>,
-    /// Whether the programs run as another user where that replaces namespaces.
-    pub(crate) needs_own_user: bool,
 }
 
 impl WorkerAccess {
@@ -65,7 +64,7 @@ impl WorkerAccess {
 
         view.set_access(Access::Hidden, state_dir());
         view.set_access(Access::Hidden, cache_dir());
-        view.set_access(Access::Hidden, [work_root(settings)]);
+        view.set_access(Access::Hidden, work_root(settings));
         view.set_access(Access::Write, &self.writable);
         Sandbox::wrap_supervisor(command, view, layers)
     }

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Program;
 use super::environment::RecordedVariables;
+use super::sandbox_policy::host_user::HostUser;
 use super::sandbox_policy::{SandboxFlags, Trust};
 pub(crate) use sources::{Fact, ProjectFact, Sources};
 
@@ -25,7 +26,8 @@ pub(crate) type BuiltModels = BTreeMap<String, Result<Program, String>>;
 /// Everything that the programs of a command have in common. A worker receives it whole.
 ///
 /// Starting a program requires this value. It has no default, so its creator must decide about the
-/// sandbox: through the flags of a command, or with [`Self::unsandboxed`].
+/// sandbox: through the flags of a command, or with [`Self::unsandboxed`]. Those settings are for
+/// the user's own programs. [`Self::with_trust`] derives the ones for anybody else's.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Settings {
     pub(super) flags: SandboxFlags,
@@ -34,7 +36,12 @@ pub struct Settings {
     pub(crate) layers: Option<Layers>,
     /// Directories that programs must not see, such as the output directory.
     pub(crate) hidden: Vec<PathBuf>,
-    pub(crate) trust: Trust,
+    /// The paths of the course that a submission must not read, for its plans.
+    pub(crate) private_paths: Vec<PathBuf>,
+    /// Only [`Self::with_trust`] changes this and the user, which follows from it.
+    pub(super) trust: Trust,
+    /// The user of the programs, if it is not that of this process.
+    pub(super) host_user: Option<HostUser>,
     /// The variables that replace those of this process.
     variables: Option<RecordedVariables>,
     /// The path at which the test command of a recorded run saw its project.
@@ -61,8 +68,6 @@ pub(crate) struct WorkerSettings {
     /// The private cache of built programs.
     pub(crate) cache_dir: PathBuf,
     pub(crate) go_module_cache: Option<PathBuf>,
-    /// The user ID of the programs, if it is not that of the worker.
-    pub(crate) host_user: Option<u32>,
     pub(crate) binary_hash: Option<[u8; blake3::OUT_LEN]>,
     pub(crate) models: BuiltModels,
     pub(crate) key: Option<SecretKey>,
@@ -91,7 +96,9 @@ impl Settings {
             flags,
             layers,
             hidden: Vec::new(),
+            private_paths: Vec::new(),
             trust: Trust::Own,
+            host_user: None,
             variables: None,
             project_path: None,
             search_path: None,
@@ -100,6 +107,16 @@ impl Settings {
             announces_builds: false,
             base_view: Arc::default(),
         }
+    }
+
+    /// Returns the trust in the programs.
+    pub(crate) fn trust(&self) -> Trust {
+        self.trust
+    }
+
+    /// Returns the user of the programs, if it is not that of this process.
+    pub(crate) fn host_user(&self) -> Option<&HostUser> {
+        self.host_user.as_ref()
     }
 
     /// Gives programs these variables instead of those of this process. They must come from a

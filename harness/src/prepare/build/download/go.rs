@@ -43,7 +43,7 @@ impl GoCaches {
     /// Returns the caches of this user, or `None` if they cannot be created.
     pub(super) fn shared(settings: &Settings) -> Option<Self> {
         // A worker cannot write next to the caches, so its parent guards them.
-        if settings.worker.is_none() {
+        if settings.worker.is_none() && settings.host_user().is_none() {
             guarded_cache_dir(&[BUILD_CACHE, MODULE_CACHE])?;
         }
         Self::open(settings)
@@ -51,15 +51,19 @@ impl GoCaches {
 
     /// Like [`Self::shared`], in the parent of the worker that has these `settings`.
     pub(crate) fn for_worker(settings: &Settings) -> Option<Self> {
-        if !host_user::obeys_modes(settings) {
+        if settings.host_user().is_none() {
             guarded_cache_dir(&[BUILD_CACHE, MODULE_CACHE])?;
         }
         Self::open(settings)
     }
 
     fn open(settings: &Settings) -> Option<Self> {
-        if host_user::obeys_modes(settings) {
-            return Self::create(&host_user::create_open_dir("go").ok()?, None).ok();
+        if settings.host_user().is_some() {
+            host_user::create_open_dir(Path::new(BUILD_CACHE).join(MARKERS_DIR)).ok()?;
+            return Some(Self {
+                build: host_user::create_open_dir(BUILD_CACHE).ok()?,
+                modules: host_user::create_open_dir(MODULE_CACHE).ok()?,
+            });
         }
         let own_modules = go_module_cache(settings).filter(|dir| lookup::exists(dir));
         Self::create(&cache_dir()?, own_modules).ok()
@@ -178,6 +182,7 @@ impl PendingBuild<'_> {
                 ("main.go".into(), module.main_file()),
             ]),
             env,
+            is_shared: true,
             grants: vec![
                 Grant::Write(caches.build.clone()),
                 Grant::Write(caches.modules.clone()),

@@ -27,6 +27,7 @@ use workloads::event::{BuildFailure, ExitStatus};
 use super::{
     BuildCommand, CommandError, CommandFailure, real_time, shell_program, wall_limit_of_command,
 };
+use crate::program::sandbox_policy::host_user;
 use crate::program::{Grant, Program, Settings};
 pub(crate) use go::{GoCaches, is_go_variable};
 use manifests::Manifests;
@@ -69,6 +70,8 @@ struct Download {
     /// The contents of the working directory, by relative path.
     files: BTreeMap<PathBuf, String>,
     env: Vec<(String, String)>,
+    /// Whether it fills caches that other projects read.
+    is_shared: bool,
     grants: Vec<Grant>,
 }
 
@@ -185,11 +188,11 @@ impl<'a> PendingBuild<'a> {
             grants: download.grants,
             ..shell_program(download.script, download.args)
         };
-        // The user of a submission must own nothing in the shared caches.
-        let mut settings = self.settings.clone();
-        if let Some(worker) = &mut settings.worker {
-            worker.host_user = None;
-        }
+        let settings = if download.is_shared {
+            host_user::for_shared_download(self.settings)
+        } else {
+            self.settings.clone()
+        };
         let command = BuildCommand {
             settings: &settings,
             program,
