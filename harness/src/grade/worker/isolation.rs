@@ -42,6 +42,10 @@ pub(super) fn isolate_submissions<S, P>(
         ));
     }
 
+    // A plan is JSON.
+    settings
+        .private_paths
+        .retain(|path| path.to_str().is_some());
     executor.settings.private_paths = settings.private_paths;
     Ok(())
 }
