@@ -21,9 +21,10 @@ def load(name):
     """Returns the globals of a file in this directory. It can use `request` and `on_failure`."""
     if name not in parts:
         path = DIRECTORY + "/" + name + ".py"
-        part = {"__name__": __name__, "__file__": path, "request": request, "on_failure": on_failure}
+        label = "<" + path + ">"
+        part = {"__name__": __name__, "__file__": label, "request": request, "on_failure": on_failure}
         with FileIO(path) as file:
-            exec(compile(file.read(), path, "exec"), part)
+            exec(compile(file.read(), label, "exec"), part)
         parts[name] = part
     return parts[name]
 
@@ -90,6 +91,11 @@ if sys.version_info >= (3, 8) and hasattr(os, "preadv"):
     from _io import FileIO
     from builtins import bytearray
     from os import preadv
+
+    # Tools such as coverage.py ignore code whose file name is in angle brackets.
+    for function in list(globals().values()) + [RunnerDetector.find_spec]:
+        if getattr(function, "__globals__", None) is globals():
+            function.__code__ = function.__code__.replace(co_filename="<" + __file__ + ">")
 
     sys.excepthook = sys.__excepthook__ = on_exception
     sys.breakpointhook = on_breakpoint

@@ -454,8 +454,10 @@ fn observe(
 
     let seen = world.files.table.observe(real, now_ns);
     // Before Linux 6.13, two writes within a few milliseconds can get the same timestamp. The
-    // virtual time is not the real one, so the next write is certain to change it.
-    if real.is_recent && seen.volume == Volume::Nodes && real.kind != libc::S_IFLNK {
+    // virtual time is not the real one, so the next write is certain to change it. But inotify
+    // would report the correction as a write.
+    let is_own = seen.volume == Volume::Nodes && real.kind != libc::S_IFLNK;
+    if real.is_recent && is_own && !world.files.has_watcher {
         let dir = &world.nodes[world.node_index(call.thread)].directory;
         if let Some(location) = FileLocation::from_call(world, call, flags) {
             location.set_modified(dir, seen.modified_ns);
