@@ -28,6 +28,9 @@ pub enum HostFault {
          pipes. Use fewer --jobs, or raise the sysctl fs.pipe-user-pages-soft"
     )]
     PipeQuota,
+    /// A call failed because of this limit, which applies to all programs of the user together.
+    #[error("this user's programs have reached a limit. Use fewer --jobs, or raise {0}")]
+    UserQuota(&'static str),
     /// One of the tracer's own system calls failed with this `errno`.
     #[error("{}", io::Error::from_raw_os_error(*.0))]
     Tracer(i32),

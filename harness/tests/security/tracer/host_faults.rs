@@ -177,3 +177,44 @@ fn user_without_pipe_quota() {
         assert_host_fault(&run(args), HostFault::PipeQuota);
     }
 }
+
+#[test]
+fn user_without_other_quotas() {
+    require!(host::virtual_time());
+    let env = require!(TestEnv::with_tools(&["unshare", "prlimit", "python3"]));
+    require!(host::full_sandbox());
+    let run = |limit: &str, code: &str| {
+        let program = format!("import ctypes, resource\nlibc = ctypes.CDLL(None)\n{code}");
+        env.write("app/test.py", &program);
+        // The limits of a new user namespace affect no other test.
+        let test = "splitbrain test --format json -- python3 test.py";
+        env.write("script", &format!("cd app\n{limit} {test}"));
+        env.command("unshare -r sh script").capture().json()
+    };
+    let no_instances = "echo 0 >/proc/sys/user/max_inotify_instances;";
+
+    for (limit, code, quota) in [
+        (
+            no_instances,
+            "libc.inotify_init()",
+            "the sysctl fs.inotify.max_user_instances",
+        ),
+        (
+            "echo 0 >/proc/sys/user/max_inotify_watches;",
+            "libc.inotify_add_watch(libc.inotify_init1(0), b'.', 2)",
+            "the sysctl fs.inotify.max_user_watches",
+        ),
+        (
+            "prlimit --msgqueue=0",
+            "libc.mq_open(b'/splitbrain-quota', 0o102, 0o600, None)",
+            "`ulimit -q`",
+        ),
+    ] {
+        assert_host_fault(&run(limit, code), HostFault::UserQuota(quota));
+    }
+
+    let own_limit = "resource.setrlimit(resource.RLIMIT_NOFILE, (3, 3))\n\
+                     assert libc.inotify_init() == -1";
+    let document = run("", own_limit);
+    assert_eq!(document["verdict"], "valid", "{document:#}");
+}

@@ -48,6 +48,7 @@ pub(crate) mod legacy {
     pub(crate) const SYS_fork: i64 = -40;
     pub(crate) const SYS_vfork: i64 = -41;
     pub(crate) const SYS_pipe: i64 = -42;
+    pub(crate) const SYS_inotify_init: i64 = -43;
 }
 
 /// Exploration does not instrument machine code on AArch64.

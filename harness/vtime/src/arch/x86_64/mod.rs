@@ -23,9 +23,10 @@ pub(crate) const IS_CODE_COHERENT: bool = true;
 pub(crate) mod legacy {
     pub(crate) use libc::{
         SYS_access, SYS_alarm, SYS_chmod, SYS_chown, SYS_creat, SYS_epoll_wait, SYS_fork,
-        SYS_getpgrp, SYS_lchown, SYS_link, SYS_lstat, SYS_mkdir, SYS_mknod, SYS_open, SYS_pause,
-        SYS_pipe, SYS_poll, SYS_readlink, SYS_rename, SYS_rmdir, SYS_select, SYS_signalfd,
-        SYS_stat, SYS_symlink, SYS_time, SYS_unlink, SYS_utime, SYS_utimes, SYS_vfork,
+        SYS_getpgrp, SYS_inotify_init, SYS_lchown, SYS_link, SYS_lstat, SYS_mkdir, SYS_mknod,
+        SYS_open, SYS_pause, SYS_pipe, SYS_poll, SYS_readlink, SYS_rename, SYS_rmdir, SYS_select,
+        SYS_signalfd, SYS_stat, SYS_symlink, SYS_time, SYS_unlink, SYS_utime, SYS_utimes,
+        SYS_vfork,
     };
 }
 

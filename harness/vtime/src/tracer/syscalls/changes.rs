@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use super::disk::{DiskEffect, NameChange};
 use super::fd_probe::{fd_target, socket_inode};
 use super::table::Row;
-use super::{PathArg, Syscall, SyscallAction, metadata};
+use super::{PathArg, Syscall, SyscallAction, metadata, quotas};
 use crate::command::TimeNs;
 use crate::tracer::World;
 
@@ -107,8 +107,9 @@ pub(super) fn correct_times(world: &mut World) {
 }
 
 /// Handles `inotify_add_watch`. A watcher would take each correction for a change.
-pub(super) fn add_watch(world: &mut World, _: &Syscall) -> SyscallAction {
+pub(super) fn add_watch(world: &mut World, call: &Syscall) -> SyscallAction {
     correct_times(world);
     world.files.has_watcher = true;
-    SyscallAction::PassThrough
+    let quota = "the sysctl fs.inotify.max_user_watches";
+    quotas::execute(world, call, libc::ENOSPC, quota)
 }

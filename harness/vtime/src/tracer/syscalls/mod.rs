@@ -36,6 +36,7 @@ mod pipes;
 mod poll_calls;
 mod process_groups;
 mod procfs;
+mod quotas;
 mod reads;
 mod requests;
 mod signals;

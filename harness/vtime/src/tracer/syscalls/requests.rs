@@ -2,7 +2,7 @@
 
 use std::mem::offset_of;
 
-use super::{Syscall, SyscallAction, pids};
+use super::{Syscall, SyscallAction, pids, quotas};
 use crate::tracer::World;
 
 /// Handles `clone`, which chooses the signal for the child's exit.
@@ -43,8 +43,12 @@ pub(super) fn prlimit(world: &mut World, call: &Syscall) -> SyscallAction {
     pids::translate_first_arg(world, call)
 }
 
-/// Observes `epoll_ctl`, which is a switch point.
+/// Handles `epoll_ctl`, which is also a switch point.
 pub(super) fn epoll_ctl(world: &mut World, call: &Syscall) -> SyscallAction {
     world.on_event_loop(call.thread);
-    SyscallAction::PassThrough
+    if call.int_arg(1) != libc::EPOLL_CTL_ADD {
+        return SyscallAction::PassThrough;
+    }
+    let quota = "the sysctl fs.epoll.max_user_watches";
+    quotas::execute(world, call, libc::ENOSPC, quota)
 }

@@ -20,6 +20,9 @@ pub(super) const IS_LOG: Condition = Any(&[
 /// A run in which a sync takes time or can switch threads.
 pub(super) const SYNCS_MATTER: Condition = Any(&[WithDisks, Exploring]);
 
+/// An `epoll_ctl` that counts against the quota of its user, or that can switch threads.
+pub(super) const EPOLL_CTL_MATTERS: Condition = Any(&[Exploring, Equals(1, libc::EPOLL_CTL_ADD)]);
+
 /// An `mmap` that creates a writable shared mapping of a file.
 pub(super) const CAN_CHANGE_FILE: Condition = All(&[
     HasFlag(2, libc::PROT_WRITE),

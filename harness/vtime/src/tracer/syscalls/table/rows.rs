@@ -7,7 +7,7 @@ use super::conditions::*;
 use super::row::{Row, Wait};
 use crate::arch::legacy;
 use crate::tracer::syscalls::PathArg::{At, Cwd, Target};
-use crate::tracer::syscalls::condition::Condition::{Exploring, Not, OnNetwork};
+use crate::tracer::syscalls::condition::Condition::{Not, OnNetwork};
 use crate::tracer::syscalls::disk::DiskEffect::{self, Name, Sync, Write};
 use crate::tracer::syscalls::disk::{NameChange, SyncCall, WriteCall};
 use crate::tracer::syscalls::metadata::StatCall;
@@ -16,7 +16,7 @@ use crate::tracer::syscalls::nonblocking::RetriedCall;
 use crate::tracer::syscalls::{
     MaskArg, SyscallAction, Transfer, aio, changes, clocks, commands, directories, fail_with,
     files, futexes, host, ipc, metadata, net, paths, pids, pipes, poll_calls, process_groups,
-    reads, requests, signals, sleeps, timers, users, wait,
+    quotas, reads, requests, signals, sleeps, timers, users, wait,
 };
 
 /// The `libc` crate lacks this number on AArch64.
@@ -222,6 +222,8 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
     Row::trap(libc::SYS_getdents64, directories::getdents),
     Row::trap(libc::SYS_getcwd, paths::getcwd),
     Row::pass(libc::SYS_chdir).paths(&[Cwd(0)]),
+    Row::trap(legacy::SYS_inotify_init, quotas::inotify_init),
+    Row::trap(libc::SYS_inotify_init1, quotas::inotify_init),
     Row::trap(libc::SYS_inotify_add_watch, changes::add_watch).paths(&[Cwd(1)]),
     Row::trap(libc::SYS_close_range, files::unshare_descriptors).only_if(UNSHARES),
     // File metadata.
@@ -338,6 +340,7 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
         .otherwise(FCNTL_SHORTCUTS)
         .waits(Wait::Retry(RetriedCall::Fcntl))
         .restartable(),
+    Row::trap(libc::SYS_mq_open, quotas::mq_open),
     Row::retry(libc::SYS_mq_timedsend, RetriedCall::PosixQueue).restartable(),
     Row::retry(libc::SYS_mq_timedreceive, RetriedCall::PosixQueue).restartable(),
     Row::trap(libc::SYS_mq_notify, requests::mq_notify),
@@ -358,7 +361,7 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
     Row::allow(libc::SYS_lseek).switch_point(),
     Row::allow(libc::SYS_close).switch_point(),
     Row::allow(libc::SYS_shutdown).switch_point(),
-    Row::trap(libc::SYS_epoll_ctl, requests::epoll_ctl).only_if(Exploring),
+    Row::trap(libc::SYS_epoll_ctl, requests::epoll_ctl).only_if(EPOLL_CTL_MATTERS),
     Row::allow(libc::SYS_socketpair).switch_point(),
     Row::allow(libc::SYS_dup).switch_point(),
     Row::allow(libc::SYS_dup3).switch_point(),
