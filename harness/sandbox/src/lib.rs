@@ -73,6 +73,8 @@ pub struct Policy {
     pub working_dir: PathBuf,
     /// Whether the program shares the host's network.
     pub has_network: bool,
+    /// Whether the program may use the host's `/dev/shm` if there are no namespaces.
+    pub has_shared_memory: bool,
     /// Whether the parent traces the program and handles its sockets, its System V IPC and its
     /// user ID.
     pub is_traced: bool,

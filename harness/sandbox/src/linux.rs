@@ -293,6 +293,7 @@ impl Layers {
             view: View::default(),
             working_dir: "/".into(),
             has_network: false,
+            has_shared_memory: false,
             is_traced: false,
             has_plain_files: false,
             is_unprivileged: false,

@@ -35,8 +35,11 @@ impl Ruleset {
         policy: &Policy,
         layers: Layers,
     ) -> Result<Option<Self>, RulesetError> {
-        // POSIX semaphores need `/dev/shm`. A tracer gives each node a private one instead.
-        let writable: &[&str] = if policy.is_traced { &[] } else { &["/dev/shm"] };
+        let writable: &[&str] = if policy.has_shared_memory {
+            &["/dev/shm"]
+        } else {
+            &[]
+        };
         Self::new(&policy.view, layers, writable, &[])
     }
 

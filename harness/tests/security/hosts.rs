@@ -374,6 +374,16 @@ fn build_that_fails_beside_a_classmate_is_repeated_alone() {
 }
 
 #[test]
+fn build_cannot_open_the_shared_memory_of_others() {
+    let course = require!(Course::with_setup(User::Root, Level::Partial, &[]));
+    let canary = tempfile::NamedTempFile::new_in("/dev/shm").unwrap();
+    course.write("class/eve/node.py", &node(""));
+    course.set_build("eve", &format!("! cat {}", canary.path().display()));
+
+    course.grade_class("").assert_points("eve", Some(10));
+}
+
+#[test]
 fn taken_names_in_tmp_are_neither_followed_nor_required() {
     let course = require!(Course::new(&[]));
     course.write("class/amy/node.py", &node(""));

@@ -150,10 +150,14 @@ impl SandboxFactory {
         file_modes::open_builds(&view, &self.settings)?;
         self.hand_over_files(node_dir)?;
 
+        // POSIX semaphores need `/dev/shm`, and a tracer gives each node a private one. The build
+        // of a submission does without, because it could open the files of every user there.
+        let is_confined_build = self.program.is_offline && self.settings.host_user().is_some();
         let policy = Policy {
             view,
             working_dir: directory,
             has_network: dir.is_some() && !self.is_traced && !self.program.is_offline,
+            has_shared_memory: !self.is_traced && !is_confined_build,
             is_traced: self.is_traced,
             is_unprivileged,
             host_user: self.settings.host_user().map(HostUser::ids),

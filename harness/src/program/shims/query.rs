@@ -95,6 +95,7 @@ fn read_only_sandbox(shim: &Path, cwd: &Path, scratch: &Path) -> io::Result<Sand
         view,
         working_dir: cwd.to_owned(),
         has_network: false,
+        has_shared_memory: false,
         is_traced: false,
         is_unprivileged: false,
         host_user: None,

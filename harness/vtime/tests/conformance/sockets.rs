@@ -22,6 +22,7 @@ pub(crate) fn confine(world: &mut World, directory: &Path, layers: Layers) -> Sa
         view,
         working_dir: directory.to_owned(),
         has_network: false,
+        has_shared_memory: false,
         is_traced: true,
         host_user: None,
         has_plain_files: false,
