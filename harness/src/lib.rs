@@ -6,7 +6,7 @@
 //! - `dashboard`: the web pages of `splitbrain serve`.
 //! - [`grade`]: runs a suite against a program or a class, and scores it.
 //! - `campaign`: runs a matrix of programs, options and seeds.
-//! - [`rerun`]: replays, shrinks, debugs and blames a recorded run.
+//! - [`rerun`]: replays, shrinks and debugs a recorded run.
 //! - `workers`: runs work in this process or in worker processes, and handles signals.
 //! - `error`: the error that ends a command.
 //! - [`run`]: one run, from its plan to its run directory and verdict.

@@ -74,9 +74,6 @@ pub enum EndReason {
     /// A check failed, and the run stops at its first violation.
     #[strum(serialize = "the run was stopped at its first violation")]
     Violation,
-    /// A continuation of `blame` reached its deadline.
-    #[strum(serialize = "the run was stopped at its deadline")]
-    Deadline,
     /// The nodes caused a message storm.
     #[strum(serialize = "a message storm stopped the run")]
     MessageStorm,

@@ -4,8 +4,6 @@ use std::sync::Arc;
 
 use checker::history::EndReason;
 use workloads::checks::RunChecks;
-use workloads::event::MessageEventKind;
-use workloads::random::Seed;
 use workloads::scenario::PROBE_NAME;
 use workloads::timeline::DiskDamage;
 use workloads::{Event, ModelLauncher, Scenario};
@@ -54,8 +52,6 @@ pub(super) struct Context<'a> {
     pub(super) messages: MessageCounts,
     /// The names of the layout's endpoints, followed by the sender of `get` checks.
     names: Vec<Arc<str>>,
-    /// The seed of the plan's [`Fork`](crate::plan::Fork), once its message has been sent.
-    pub(super) fork_seed: Option<Seed>,
 }
 
 impl<'a> Context<'a> {
@@ -79,7 +75,6 @@ impl<'a> Context<'a> {
             abort_reason: None,
             messages: MessageCounts::default(),
             names: names.map(Arc::from).collect(),
-            fork_seed: None,
         }
     }
 
@@ -125,7 +120,6 @@ impl<'a> Context<'a> {
         // `now_ns` never decreases, so events are emitted in time order.
         debug_assert_eq!(event.time_ns(), self.now_ns, "the event has the wrong time");
         logging::log_event(&event);
-        self.follow_fork(&event);
 
         self.event_count += 1;
         let ends_batch = self.ends_batch(&event);
@@ -136,10 +130,6 @@ impl<'a> Context<'a> {
 
         if ends_batch {
             self.stop_if_violated();
-        }
-        let stop_ns = self.plan.fork.and_then(|fork| fork.stop_ns);
-        if stop_ns.is_some_and(|stop_ns| self.now_ns > stop_ns) && self.abort_reason.is_none() {
-            self.cut_short(EndReason::Deadline);
         }
     }
 
@@ -178,35 +168,5 @@ impl<'a> Context<'a> {
             }
             self.outputs.push(Output::Event(event));
         }
-    }
-
-    /// Switches to the seed of the plan's fork if `event` reaches its message. The plan already
-    /// contains the resampled faults.
-    fn follow_fork(&mut self, event: &Event) {
-        if let Some(fork) = self.plan.fork
-            && let Event::Message(message) = event
-            && message.id == fork.message
-            && message.kind == MessageEventKind::Send
-        {
-            self.fork_seed = Some(fork.seed);
-        }
-    }
-}
-
-/// Tells the owner of random streams when to switch them to the seed of the plan's fork.
-#[derive(Debug, Default)]
-pub(super) struct ForkWatch {
-    has_switched: bool,
-}
-
-impl ForkWatch {
-    /// Returns the new seed on the first call after the fork. Call it before each random draw.
-    pub(super) fn poll(&mut self, cx: &Context<'_>) -> Option<Seed> {
-        if self.has_switched {
-            return None;
-        }
-        let seed = cx.fork_seed?;
-        self.has_switched = true;
-        Some(seed)
     }
 }

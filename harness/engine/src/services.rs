@@ -9,7 +9,7 @@ use protocol::{RawValue, Service};
 use workloads::event::{DropReason, Excerpt, MessageEventKind, MessageNote, Problem, Symptom};
 use workloads::random::RandomStream;
 
-use super::context::{Context, ForkWatch};
+use super::context::Context;
 use super::recorder::{Message, ProblemDetails};
 use super::service_memory::ServiceMemory;
 use crate::plan::Plan;
@@ -19,7 +19,6 @@ pub(super) struct ServiceHost {
     services: Services,
     pub(super) memory: ServiceMemory,
     fault_rng: RandomStream,
-    fork: ForkWatch,
     /// The addresses of the services that have been used, by position in [`Service::ALL`].
     used: [Option<Arc<str>>; 4],
 }
@@ -48,16 +47,7 @@ impl ServiceHost {
             services: Services::new(plan.seed.stream("services").next_u64()),
             memory: ServiceMemory::new(plan.layout.ids.len()),
             fault_rng: plan.seed.stream("services/failures"),
-            fork: ForkWatch::default(),
             used: Default::default(),
-        }
-    }
-
-    /// Derives all further random choices from the seed of the plan's fork, once it is reached.
-    fn follow_fork(&mut self, cx: &Context<'_>) {
-        if let Some(seed) = self.fork.poll(cx) {
-            self.services.reseed(seed.stream("services").next_u64());
-            self.fault_rng = seed.stream("services/failures");
         }
     }
 
@@ -114,7 +104,6 @@ impl ServiceHost {
         request: &Message,
         is_from_node: bool,
     ) -> Option<Message> {
-        self.follow_fork(cx);
         let sampled_fault = self.sample_fault(cx.plan.options.service_failure);
         let fault = if cx.is_main_phase() {
             sampled_fault

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use clap::{Parser, Subcommand};
 
 use super::commands::{
-    blame, campaign, check, check_suite, debug, generate, grade, list, log, replay, report, serve,
-    shrink, test, worker,
+    campaign, check, check_suite, debug, generate, grade, list, log, replay, report, serve, shrink,
+    test, worker,
 };
 use super::flags::color_when::ColorWhen;
 use super::store;
@@ -62,8 +62,6 @@ pub(crate) enum Command {
     Debug(debug::DebugArgs),
     /// Reduce a failed run to a smaller one that fails the same way.
     Shrink(shrink::ShrinkArgs),
-    /// Find the point at which the failure of a run became likely (experimental).
-    Blame(blame::BlameArgs),
     /// Generate reports from saved results, or compare two results.
     Report(report::ReportArgs),
     /// Start a local web server for browsing saved results.

@@ -78,7 +78,6 @@ fn init_sandbox(command: &Command, output: &output::Output) -> Result<Settings, 
         Command::Replay(args) => (&args.limits, &args.out),
         Command::Shrink(args) => (&args.limits, &args.out),
         Command::Debug(args) => (&args.limits, &None),
-        Command::Blame(args) => (&args.limits, &None),
         Command::Campaign(args) if args.merge.is_empty() => (&args.limits, &args.out),
         // These start at most the user's own custom model. `log` sets up a sandbox if it replays.
         Command::Campaign(_)
@@ -130,11 +129,9 @@ fn record_outputs(command: &Command) {
         Command::Test(args) => args.program.reports.files(),
         Command::Grade(args) => args.program.reports.files(),
         Command::Campaign(args) => args.reports.files(),
-        Command::Replay(_)
-        | Command::Shrink(_)
-        | Command::Blame(_)
-        | Command::Report(_)
-        | Command::Log(_) => Vec::new(),
+        Command::Replay(_) | Command::Shrink(_) | Command::Report(_) | Command::Log(_) => {
+            Vec::new()
+        }
         // The output of a command such as `explain` may become an input.
         _ => return,
     };
@@ -172,7 +169,6 @@ fn run(cli: &Cli) -> Result<Exit, FatalError> {
         Command::Log(args) => commands::log::run(args, &output, settings),
         Command::Debug(args) => commands::debug::run(args, &output, settings),
         Command::Shrink(args) => commands::shrink::run(args, &output, settings),
-        Command::Blame(args) => commands::blame::run(args, &output, settings),
         Command::Campaign(args) => commands::campaign::run(args, &output, settings),
         Command::Report(args) => commands::report::run(args, &output, settings),
         Command::Serve(args) => commands::serve::run(args, &output, settings),

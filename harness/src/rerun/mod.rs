@@ -1,14 +1,11 @@
-//! Reruns of a recorded plan: exact replay, debugging, shrinking to a minimal failing plan, the
-//! search for a turning point, and crash-point sweeps. A `runner` executes the plans that the rest
-//! of its module chooses.
+//! Reruns of a recorded plan: exact replay, debugging, shrinking to a minimal failing plan, and
+//! crash-point sweeps. A `runner` executes the plans that the rest of its module chooses.
 //!
 //! `replay` and `shrink` need one run at a time and keep its directory, so they run in this
-//! process. `blame` and `crash_points` need many independent runs, so they use workers.
-//! So does `seeds`, which repeats a test command, and asks `timing` and `unexplored` about
-//! each failure.
+//! process. `crash_points` needs many independent runs, so it uses workers. So does `seeds`, which
+//! repeats a test command, and asks `timing` and `unexplored` about each failure.
 //! `diagnosis` examines the new failures of a campaign.
 
-pub mod blame;
 pub mod crash_points;
 pub(crate) mod debug;
 pub(crate) mod diagnosis;
@@ -21,6 +18,8 @@ mod unexplored;
 use std::path::Path;
 use std::time::Duration;
 
+use checker::Verdict;
+use checker::report::CheckResult;
 use engine::plan::Plan;
 use results::VerdictDocument;
 use results::run_dir::remove_tree;
@@ -33,7 +32,6 @@ use crate::program::{Program, program_argv};
 use crate::run::{self, EventCallback, RunLocation, plan_file};
 use crate::supervisor::ClockMode;
 use crate::workers::{Executor, Task};
-use blame::Trial;
 
 /// The limits of a search that reruns plans.
 #[derive(Debug, Clone, Copy)]
@@ -41,6 +39,17 @@ pub(crate) struct SearchLimits {
     pub(crate) max_runs: u32,
     /// The real time after which no more runs start.
     pub(crate) timeout: Duration,
+}
+
+/// The result of executing a plan.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Trial {
+    verdict: Verdict,
+    /// The one-line summary of the verdict.
+    summary: String,
+    checks: Vec<CheckResult>,
+    /// Whether the run was free of signals, resource limits and errors of the harness.
+    is_complete: bool,
 }
 
 /// A plan, and the program to execute it with.
@@ -105,18 +114,6 @@ impl Task for Rerun {
     type Output = Trial;
 
     fn execute(self, dir: &Path, executor: &mut Executor) -> Result<Trial, FatalError> {
-        let mut send_times_ns = Vec::new();
-        let mut end_ns = 0;
-        let mut on_event = |event: &Event| {
-            end_ns = event.time_ns();
-            // The first event of a message is its sending.
-            if let Event::Message(message) = event
-                && message.id >= send_times_ns.len() as u64
-            {
-                send_times_ns.resize(message.id as usize + 1, end_ns);
-            }
-        };
-
         let dir = dir.join(std::process::id().to_string());
         let location = RunLocation::Exact(dir.clone());
         let clock = ClockMode::Virtual;
@@ -132,20 +129,16 @@ impl Task for Rerun {
                 location: &location,
                 clock,
             };
-            run::run_with_probes(planned, &mut on_event, stop, probes, settings).await
+            run::run_with_probes(planned, &mut |_| {}, stop, probes, settings).await
         });
         remove_tree(&dir)?;
 
-        let (verdict, milestones) = result?;
+        let (verdict, _) = result?;
         Ok(Trial {
             is_complete: verdict.is_complete() && verdict.circumstances.error.is_none(),
             verdict: verdict.verdict,
             summary: verdict.summary,
             checks: verdict.checks,
-            journal_hash: verdict.journal_hash,
-            milestones,
-            send_times_ns,
-            end_ns,
         })
     }
 }

@@ -10,8 +10,7 @@ use checker::Verdict;
 use checker::report::{CheckResult, Control};
 use results::{RunDir, VerdictDocument};
 
-use super::Rerun;
-use super::blame::Trial;
+use super::{Rerun, Trial};
 use crate::error::FatalError;
 use crate::run::RunRequest;
 use crate::workers::{Executor, Task};

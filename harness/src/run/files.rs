@@ -36,7 +36,7 @@ pub(super) fn create_run_dir(
     program: &Program,
     clock: &SelectedClock,
     settings: &Settings,
-) -> Result<(RunDir, Option<RunEnvironment>), RunDirError> {
+) -> Result<(RunDir, RunEnvironment), RunDirError> {
     let directory = match location {
         RunLocation::Exact(path) | RunLocation::Unabridged(path) => RunDir::create_at(path)?,
         RunLocation::UnderRoot(root) => {
@@ -57,11 +57,6 @@ pub(super) fn create_run_dir(
         directory.write_file(name, text)?;
     }
 
-    // A continuation is never replayed, and hashing the programs can take longer than it.
-    if plan.fork.is_some() {
-        return Ok((directory, None));
-    }
-
     let mut document = match clock {
         SelectedClock::Virtual(_) => {
             environment::capture_virtual_time(program, plan.visible_cpus(), settings)
@@ -75,7 +70,7 @@ pub(super) fn create_run_dir(
         plan_tag: plan.auth_tag,
     };
     environment.save(&directory, settings)?;
-    Ok((directory, Some(environment)))
+    Ok((directory, environment))
 }
 
 /// Adds the files that the programs have read to the environment.

@@ -349,7 +349,6 @@ async fn execute(
     // The verdict is already written, so these failures are only warnings.
     let warning_count = verdict.warnings.len();
     if let Some(world) = host.world()
-        && let Some(environment) = environment
         && let Err(error) =
             files::complete_environment(&directory, environment, world, &spec, program)
     {

@@ -63,7 +63,6 @@ macro_rules! commands {
 }
 
 commands! {
-    blame: FAILING_RUN, "run --max-runs 2 --format json" => 3, "\"inconclusive\"";
     campaign: ECHO_FILES, "campaign.toml --seed 1" => 0, "echo ... PASS";
     check: FAILING_RUN, "run" => 1, "lost-add";
     check_suite: ECHO_FILES, "suite.toml --seed 1 --variant slow-start"

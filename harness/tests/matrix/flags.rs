@@ -81,7 +81,6 @@ static VOLATILE: LazyLock<Regex> = LazyLock::new(|| {
         r"splitbrain [a-z].*",
         r"Started: .*",
         // Only a fast run suggests this command.
-        r"Blame: .*\n",
         r"[0-9]{8}T[0-9]{6}",
         r"((?:computing for|until) [0-9.]+)",
         r"[0-9.]+ m?s",

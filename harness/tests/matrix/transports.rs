@@ -12,7 +12,7 @@ const CONTROL: &str = "test s.toml --seed 1 --nemesis=";
 
 /// The arguments of each command. They may use `run`, the first run of `s.toml` that fails, or else
 /// the last one.
-const COMMANDS: [Case; 6] = [
+const COMMANDS: [Case; 5] = [
     Case {
         args: "grade suite.toml --dir . --seed 1",
         correct: (0, "1 / 1"),
@@ -37,11 +37,6 @@ const COMMANDS: [Case; 6] = [
         args: "shrink run --max-runs 4",
         correct: (65, "PASS"),
         broken: (0, "lost-element"),
-    },
-    Case {
-        args: "blame run --max-runs 4 --format json",
-        correct: (65, "PASS"),
-        broken: (3, "\"discarded\": 0"),
     },
 ];
 

@@ -25,7 +25,6 @@ fn fix_in_a_module_of_a_copied_checkout_is_recognized() {
         0,
         "Shrunk",
     );
-    env.assert_prints("cd copy; splitbrain blame run --max-runs 2", 3, "Plot:");
 
     env.assert_prints(
         "cd copy; sed -i s/wrong/echo/ logic.py; splitbrain replay run --max-runs 3 && ls 2*",

@@ -47,12 +47,6 @@ fn log_merges_and_filters_events() {
     ] {
         env.assert_prints(&format!("splitbrain log run {flags}"), exit_code, expected);
     }
-
-    env.assert_prints(
-        "splitbrain blame run",
-        3,
-        "likely from the start\nsplitbrain debug run\nRan 8 continuations",
-    );
 }
 
 #[test]

@@ -1,8 +1,7 @@
-//! End-to-end tests of `replay`, `shrink`, `blame`, `log`, `debug` and `--verify`.
+//! End-to-end tests of `replay`, `shrink`, `log`, `debug` and `--verify`.
 //!
 //! Tests that need deterministic virtual time are skipped on machines that lack it.
 
-mod blame;
 mod changes;
 mod debug;
 mod environment;

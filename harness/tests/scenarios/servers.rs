@@ -258,10 +258,6 @@ fn campaign_finds_the_bug_in_the_etcd_raft_example() {
         ["double-vote", "forgotten-term"].contains(&kind),
         "{campaign:#}"
     );
-
-    let id = anomaly["example"]["id"].as_str().expect("an ID");
-    let blame = env.run_json(&format!("blame search/runs/{id} --timeout 3600"));
-    assert_eq!(blame["finding"], "turning-point", "{blame:#}");
 }
 
 #[test]

@@ -108,7 +108,6 @@ fn bin_replaces_trust_only_for_a_built_in_workload() {
         "replay sent/plan.json",
         "replay bundle",
         "shrink sent",
-        "blame sent",
         "debug sent",
     ] {
         assert_asks_for_trust(&env, &format!("{args} {BIN}"));

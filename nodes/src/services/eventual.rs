@@ -15,7 +15,7 @@ use crate::state_machine::kv::{command_key, eval_register_command};
 /// write can lose to an earlier one.
 #[derive(Debug)]
 pub(super) struct EventualKv {
-    pub(super) rng: ChaCha8Rng,
+    rng: ChaCha8Rng,
     replicas: [Replica; 2],
 }
 

@@ -70,13 +70,6 @@ impl Services {
         }
     }
 
-    /// Derives all further random choices from `seed`, and keeps the stored data.
-    pub fn reseed(&mut self, seed: u64) {
-        let fresh = Self::new(seed);
-        self.seq_kv.rng = fresh.seq_kv.rng;
-        self.lww_kv.rng = fresh.lww_kv.rng;
-    }
-
     /// Executes the request `body`. `session` is the `src` of the request. Takes amortized
     /// `O(log n)` time for n keys and versions.
     pub fn execute(&mut self, service: Service, session: &str, body: &RawValue) -> ServiceReply {

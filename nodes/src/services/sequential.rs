@@ -25,7 +25,7 @@ const VERSION_OVERHEAD_BYTES: usize = 100;
 /// backwards.
 #[derive(Debug)]
 pub(super) struct SequentialKv {
-    pub(super) rng: ChaCha8Rng,
+    rng: ChaCha8Rng,
     /// The versions of each key, oldest first.
     versions: BTreeMap<String, VecDeque<Version>>,
     /// The number of the last state that each session has seen.

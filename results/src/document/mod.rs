@@ -2,7 +2,6 @@
 //!
 //! Field names are stable. `schemas/` holds the JSON Schemas generated from these types.
 
-mod blame;
 mod bounds;
 pub mod check;
 mod circumstances;
@@ -23,7 +22,6 @@ mod verdict;
 
 pub use checker::report::{LatencyMs, MessageCounts, OpCounts};
 
-pub use blame::{BlameDocument, BlameFinding, BlamePoint, BlameRise};
 pub use bounds::with_bounded_texts;
 pub use check::{CheckDocument, WitnessOp};
 pub use circumstances::{Circumstances, StopReason};

@@ -7,9 +7,8 @@ use std::path::{Path, PathBuf};
 
 use super::remove::remove_tree;
 use super::{
-    BLAME_FILE, ENVIRONMENT_FILE, HISTORY_FILE, JOURNAL_FILE, NODES_DIR, PLAN_FILE, PROGRAMS_DIR,
-    REMOVED_FILE, REPORT_FILE, RunDirError, SCENARIO_FILE, SHRINK_FILE, VERDICT_FILE,
-    WORKLOAD_FILE,
+    ENVIRONMENT_FILE, HISTORY_FILE, JOURNAL_FILE, NODES_DIR, PLAN_FILE, PROGRAMS_DIR, REMOVED_FILE,
+    REPORT_FILE, RunDirError, SCENARIO_FILE, SHRINK_FILE, VERDICT_FILE, WORKLOAD_FILE,
 };
 
 /// Name of the symlink to the most recent run. It is a sibling of the workload directories.
@@ -28,7 +27,6 @@ pub(crate) const RUN_FILES: &[&str] = &[
     VERDICT_FILE,
     REPORT_FILE,
     SHRINK_FILE,
-    BLAME_FILE,
     REMOVED_FILE,
     HISTORY_FILE,
     JOURNAL_FILE,

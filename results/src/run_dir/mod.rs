@@ -33,7 +33,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use workloads::event::RUN_FORMAT;
 
-use crate::document::{BlameDocument, EnvironmentDocument, Evidence, VerdictDocument};
+use crate::document::{EnvironmentDocument, Evidence, VerdictDocument};
 pub(crate) use create::RUN_FILES;
 pub use create::{IGNORE_FILE, IGNORE_TEXT, LATEST_LINK, create_unique_dir};
 pub use error::RunDirError;
@@ -76,8 +76,6 @@ pub const VERDICT_FILE: &str = "verdict.json";
 pub const REPORT_FILE: &str = "report.html";
 /// File name of the shrink log, which records how a larger run was reduced to this one.
 pub const SHRINK_FILE: &str = "shrink.json";
-/// File name of the result of `splitbrain blame`.
-pub const BLAME_FILE: &str = "blame.json";
 /// Name of the directory that holds the nodes' logs, and the files that they have changed.
 pub const NODES_DIR: &str = "nodes";
 /// File name of the copy of the scenario, in a cluster run.
@@ -266,11 +264,6 @@ impl RunDir {
     /// Writes the verdict atomically. Call this after the history and the journal are complete.
     pub fn write_verdict(&self, verdict: &VerdictDocument) -> Result<(), RunDirError> {
         write_verdict(&self.path, verdict)
-    }
-
-    /// Writes the result of `splitbrain blame`.
-    pub fn write_blame(&self, document: &BlameDocument) -> Result<(), RunDirError> {
-        write_json(&self.path.join(BLAME_FILE), document)
     }
 
     /// Writes the shrink log, which records how a larger run was reduced to this one.

@@ -7,7 +7,6 @@ use checker::report::{Anomaly, AnomalyKind};
 use serde::Serialize;
 use workloads::fault::ProcessState;
 
-use crate::document::BlameDocument;
 use crate::run_dir::{JournalEvent, OutputLine};
 
 /// The events of a run, loaded for display. A trace built from a standalone history has operations
@@ -33,8 +32,6 @@ pub struct Trace {
     pub(crate) logs: Vec<OutputLine>,
     /// Number of messages that were not loaded because the run is too long.
     pub(crate) omitted_messages: u64,
-    /// The result of `splitbrain blame`, if it has analyzed the run.
-    pub(crate) blame: Option<BlameDocument>,
     /// The timing of every operation, including those that `ops` omits.
     pub timings: Timings,
     /// The operations, in order of invocation.

@@ -13,8 +13,8 @@ use super::model::{Fault, Message, Op, Trace, TraceEvent};
 use crate::document::VerdictDocument;
 use crate::quote::escape_and_truncate_bytes;
 use crate::run_dir::{
-    BLAME_FILE, HistoryReader, JournalEvent, JournalLine, MAX_TOTAL_LOG_BYTES, RunDir, RunDirError,
-    read_json, read_output, validate_history_line,
+    HistoryReader, JournalEvent, JournalLine, MAX_TOTAL_LOG_BYTES, RunDir, RunDirError,
+    read_output, validate_history_line,
 };
 use crate::timeline::is_part_of;
 
@@ -104,7 +104,6 @@ impl Trace {
             names.extend(ids.iter().filter(|id| is_part_of(id, host)).cloned());
         }
         let mut trace = Self {
-            blame: read_json(&dir.path().join(BLAME_FILE)).ok(),
             logs: read_output(dir, &ids, &["stdout", "stderr"], MAX_TOTAL_LOG_BYTES),
             node_count: names.len(),
             names,

@@ -120,7 +120,6 @@ impl Clients<'_> {
             return None;
         }
 
-        self.follow_fork(cx);
         let context = self.generator_context(cx, client);
         let required = self.workload.required_functions();
         let random = &mut self.all[client.0].random.ops;

@@ -27,7 +27,7 @@ use workloads::{
     ClientContext, Event, GeneratedOp, Generator, OpOutcome, OpRecorder, RunSetup, Workload,
 };
 
-use super::context::{Context, ForkWatch};
+use super::context::Context;
 use super::ids::ClientId;
 use super::node_state::Node;
 use super::phases::Phase;
@@ -74,7 +74,6 @@ pub(super) struct Clients<'a> {
     /// Number of operations in the latest pass of final reads that got no response.
     unanswered_final_ops: u64,
     omitted_fields: field_encoding::OmittedFields,
-    fork: ForkWatch,
     actions: VecDeque<ClientAction>,
 }
 
@@ -187,7 +186,6 @@ impl<'a> Clients<'a> {
             op_count: 0,
             unanswered_final_ops: 0,
             omitted_fields: field_encoding::OmittedFields::default(),
-            fork: ForkWatch::default(),
             actions: VecDeque::new(),
         }
     }
@@ -251,17 +249,8 @@ impl<'a> Clients<'a> {
         }
     }
 
-    fn follow_fork(&mut self, cx: &Context<'_>) {
-        if let Some(seed) = self.fork.poll(cx) {
-            for (slot, client) in self.all.iter_mut().enumerate() {
-                client.random = ClientRandom::new(seed, slot);
-            }
-        }
-    }
-
     /// Samples the interval between two operations of a client: uniform in [0, 2 * mean).
     fn sample_interval_ns(&mut self, cx: &Context<'_>, client: ClientId) -> TimeNs {
-        self.follow_fork(cx);
         let mean_ns = self.all.len() as f64 / cx.plan.options.rate * 1e9;
         (self.all[client.0].random.pace.next_f64() * 2.0 * mean_ns) as TimeNs
     }

@@ -91,7 +91,6 @@ impl Connections {
             return;
         }
 
-        router.follow_fork(cx);
         let arrivals = router.datagram_arrivals(route, cx.now_ns, datagram.bytes.len());
         for (copy, at_ns) in arrivals.enumerate() {
             let arrival = Arrival {
@@ -129,7 +128,6 @@ impl Connections {
         } = entry;
         self.datagrams.bytes -= message.size_bytes() + datagram.bytes.len();
 
-        router.follow_fork(cx);
         if let Some(reason) = router.drop_datagram(route) {
             self.drop_datagram(cx, &message, reason);
             return;

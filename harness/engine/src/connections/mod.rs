@@ -407,7 +407,6 @@ fn command(cx: &mut Context<'_>, command: SocketCommand) {
 
 /// Returns the time and the network for a change to the streams.
 fn step<'r>(cx: &Context<'_>, router: &'r mut Router) -> Step<'r> {
-    router.follow_fork(cx);
     Step {
         now_ns: cx.now_ns,
         links: router,

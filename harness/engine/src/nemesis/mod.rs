@@ -101,8 +101,6 @@ struct AwaitedPacket {
     number: u64,
     fault: FaultId,
     reaction_ns: u32,
-    /// Whether the fault is left out if the packet precedes the plan's fork.
-    needs_fork: bool,
 }
 
 impl<'a> Nemesis<'a> {
@@ -226,13 +224,11 @@ impl<'a> Nemesis<'a> {
                 Trigger::Packet {
                     number,
                     reaction_ns,
-                    needs_fork,
                 } => {
                     self.awaited_packets.insert(AwaitedPacket {
                         number,
                         fault: id,
                         reaction_ns,
-                        needs_fork,
                     });
                 }
                 Trigger::After(_) | Trigger::Task(_) | Trigger::Recovery { .. } => {}
@@ -289,9 +285,7 @@ impl<'a> Nemesis<'a> {
             && packet.number <= cx.milestones.packets
         {
             self.awaited_packets.pop_first();
-            if !packet.needs_fork || cx.fork_seed.is_some() {
-                schedule_start(cx, packet.fault, packet.reaction_ns.into());
-            }
+            schedule_start(cx, packet.fault, packet.reaction_ns.into());
         }
     }
 

@@ -3,7 +3,6 @@
 mod disk;
 mod events;
 mod fault_spec;
-mod fork;
 mod liveness;
 mod nemesis;
 mod omitted_ops;
@@ -28,7 +27,6 @@ use workloads::scenario::{Layout, ScenarioError, TargetError};
 use workloads::{LoadError, RunOptions, Scenario, resolve_scenario};
 
 pub use events::AwaitedEvent;
-pub use fork::Fork;
 pub use nemesis::{PlannedFault, Trigger, Until};
 pub use omitted_ops::OmittedOps;
 pub use targets::{Aim, RareMessage};
@@ -60,9 +58,6 @@ pub struct Plan {
     /// Operations that clients do not issue.
     #[serde(default, skip_serializing_if = "OmittedOps::is_empty")]
     pub omitted_ops: OmittedOps,
-    /// The point at which the run switches to another seed, in a continuation of `blame`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub fork: Option<Fork>,
     /// The number of a nearby schedule, which has the same faults and clients, or 0.
     pub variation: u32,
     /// The only thread switches that exploration makes in a shrunk run, as the length of each in
@@ -178,7 +173,6 @@ impl Plan {
             layout,
             faults: Vec::new(),
             omitted_ops: OmittedOps::default(),
-            fork: None,
             variation: 0,
             switches: None,
             trust: Trust::Own,
@@ -226,7 +220,6 @@ impl Plan {
             seed: _,
             faults: _,
             omitted_ops: _,
-            fork: _,
             variation: _,
             switches: _,
             // These only restrict.

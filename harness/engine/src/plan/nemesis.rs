@@ -96,8 +96,6 @@ pub enum Trigger {
         number: u64,
         /// The time between the packet and the fault. With 0, its recipient has yet to read it.
         reaction_ns: u32,
-        /// Whether the fault is left out if that packet precedes the plan's fork.
-        needs_fork: bool,
     },
     /// The end of the main phase. The final phase does not expect responses from the node.
     Recovery {

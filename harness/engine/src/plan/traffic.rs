@@ -28,7 +28,6 @@ impl Plan {
                 fault.trigger = Trigger::Packet {
                     number: self.packet_at(fault.begin_ns),
                     reaction_ns: sample_reaction_ns(&mut random),
-                    needs_fork: false,
                 };
             }
         }
@@ -60,29 +59,5 @@ impl Plan {
 
         let blocked_ms: u64 = self.faults.iter().map(PlannedFault::duration_ms).sum();
         timeout_ms + 2 * blocked_ms
-    }
-
-    /// Returns the faults that wait for a packet, for use after the fork of another plan.
-    pub(super) fn packet_faults_after_fork(&self) -> Vec<PlannedFault> {
-        let mut faults = Vec::new();
-        for fault in &self.faults {
-            if let Trigger::Packet {
-                number,
-                reaction_ns,
-                ..
-            } = fault.trigger
-            {
-                let trigger = Trigger::Packet {
-                    number,
-                    reaction_ns,
-                    needs_fork: true,
-                };
-                faults.push(PlannedFault {
-                    trigger,
-                    ..fault.clone()
-                });
-            }
-        }
-        faults
     }
 }

@@ -24,7 +24,6 @@ impl Router {
             return 1;
         }
 
-        self.follow_fork(cx);
         let link = self.link_index(from, to);
         let samples = self.sample(link, cx.now_ns);
         if from == to {

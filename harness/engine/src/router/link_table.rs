@@ -55,14 +55,6 @@ impl<T: Default> LinkTable<T> {
         })
     }
 
-    /// Derives the random streams of all links from `seed` from now on.
-    pub(super) fn reseed(&mut self, seed: Seed) {
-        self.seed = seed;
-        for (&index, link) in &mut self.links {
-            link.random = link_stream(seed, &self.names, index);
-        }
-    }
-
     /// Iterates over the links that have been used, in index order.
     pub(super) fn iter(&self) -> impl Iterator<Item = &T> {
         self.links.values().map(|link| &link.state)

@@ -18,7 +18,6 @@ use workloads::options::{LatencyDist, RunOptions};
 use workloads::random::RandomStream;
 use workloads::scenario::PROBE_NAME;
 
-use super::context::{Context, ForkWatch};
 use super::recorder::Message;
 use super::{NS_PER_MS, TimeNs};
 use crate::plan::Plan;
@@ -70,7 +69,6 @@ pub(super) struct Router {
     /// Number of node-to-node messages in flight, excluding those delayed by a fault.
     in_flight: usize,
     sequence: u64,
-    fork: ForkWatch,
 }
 
 /// The distribution of message latency in the absence of faults.
@@ -198,7 +196,6 @@ impl Router {
             queued_bytes: 0,
             in_flight: 0,
             sequence: 0,
-            fork: ForkWatch::default(),
         }
     }
 
@@ -216,13 +213,6 @@ impl Router {
     /// Returns whether a fault has cut the link between two endpoints.
     pub(super) fn is_cut(&self, from: usize, to: usize) -> bool {
         self.links.effect(self.link_index(from, to)).cut
-    }
-
-    /// Switches the random streams to the seed of the plan's fork, once it has been reached.
-    pub(super) fn follow_fork(&mut self, cx: &Context<'_>) {
-        if let Some(seed) = self.fork.poll(cx) {
-            self.links.reseed(seed);
-        }
     }
 
     /// Returns the index of the link between two endpoints.

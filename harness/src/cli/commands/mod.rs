@@ -1,6 +1,5 @@
 //! The subcommands, one module each, with their arguments.
 
-pub(super) mod blame;
 pub(super) mod campaign;
 pub(super) mod check;
 pub(super) mod check_suite;

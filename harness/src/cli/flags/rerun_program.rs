@@ -1,4 +1,4 @@
-//! The flags that choose the program of a recorded run, shared by `replay`, `shrink` and `blame`.
+//! The flags that choose the program of a recorded run, shared by `replay`, `shrink` and `debug`.
 
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};

@@ -162,7 +162,7 @@ impl TestEnv {
             Some("valid") => &[0],
             Some("invalid") => &[1],
             Some("unknown") => &[3],
-            // The documents of a class and of `blame` have no verdict.
+            // The document of a class has no verdict.
             _ => &[0, 1, 3],
         };
         let is_expected = output

@@ -4,11 +4,9 @@
 //! - `run`, `history`, `grade`, `class`, `campaign`: one module per kind of report.
 //! - `dashboard`: the pages of `splitbrain serve` that list results.
 //! - `performance`: the latency and throughput plots.
-//! - `blame`: the plot of the failure probability over time.
 //! - `viewer`, `data`, `script/`: the interactive viewer for messages and operations. The trace is
 //!   passed to the script as base64, so it cannot close an HTML element.
 
-mod blame;
 mod campaign;
 mod chart;
 mod class;

@@ -6,7 +6,6 @@ use checker::formatting::pluralize;
 use checker::report::CheckResult;
 use maud::{Markup, html};
 
-use super::blame::render_blame;
 use super::cycle::{is_cycle, render_cycle};
 use super::layout::{badge, command_block, headline, log_block, page, render_code_spans};
 use super::performance::render_performance;
@@ -44,7 +43,6 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
                 nav aria-label="Sections" {
                     @if has_viewer { a href="#viewer" { "Messages" } }
                     @if !state.is_empty() { a href="#state" { "Node state" } }
-                    @if trace.blame.is_some() { a href="#blame" { "Turning point" } }
                     @if cycle.is_some() { a href="#cycle" { "Cycle" } }
                     @if !plots.0.is_empty() { a href="#plots" { "Plots" } }
                     a href="#checks" { "Checks" }
@@ -59,7 +57,6 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
             @if !state.is_empty() {
                 section #state { h2 { "Node state" } pre tabindex="0" { (state) } }
             }
-            @if let Some(blame) = &trace.blame { (render_blame(blame, trace)) }
             @if let Some(cycle) = &cycle { (cycle) }
             (plots) (render_checks(run))
         }

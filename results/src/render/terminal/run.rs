@@ -15,9 +15,6 @@ use super::text::{footer_line, format_paragraph, join_sections, verdict_paragrap
 use crate::document::{DeterminismLevel, SandboxInfo, SandboxLevel, VerdictDocument};
 use crate::quote::shell_quote;
 
-/// The longest run for which `blame` is suggested. Its 120 or so reruns take a minute on two cores.
-const MAX_BLAMED_RUN_S: f64 = 1.0;
-
 /// Renders the report for a single run.
 ///
 /// A failing run shows the cause, the other failed checks and the replay command. A passing run
@@ -255,9 +252,6 @@ pub(super) fn render_full_footer(run: &VerdictDocument, style: Style) -> String 
     }
     if can_shrink {
         text += &footer_line("Shrink:", &format!("splitbrain shrink {dir}"), style);
-    }
-    if can_search && run.replayable && stats.wall_s <= MAX_BLAMED_RUN_S {
-        text += &footer_line("Blame:", &format!("splitbrain blame {dir}"), style);
     }
     text
 }
