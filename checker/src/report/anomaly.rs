@@ -27,7 +27,7 @@ pub struct Anomaly<Id = u64> {
     /// The affected element of a set, if elements are checked independently.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub element: Option<Value>,
-    /// The test that failed or the error of a crash, with its line of code.
+    /// The test, assertion or rule that failed, or the error, with its line of code.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub site: Option<Box<FailureSite>>,
     /// The result of repeating a failed test with less exploration, if that says anything.
@@ -71,7 +71,8 @@ pub enum Control {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailureSite {
-    /// The name of the test, or else of the task. For a crash, the start of its error.
+    /// The name of the test, task, assertion or rule. For a crash, the start of its error, and for
+    /// a sanitizer, the defect.
     pub name: String,
     /// The file and the line, such as `test_pay.py:7`.
     pub location: Option<String>,
@@ -144,6 +145,14 @@ impl std::fmt::Display for Relation {
     }
 }
 
+impl AnomalyKind {
+    /// Returns whether a process has ended that should have been running.
+    #[must_use]
+    pub fn is_crash(self) -> bool {
+        matches!(self, Self::Exited | Self::ExitedEarly | Self::NeverReady)
+    }
+}
+
 impl<Id> From<String> for Step<Id> {
     fn from(text: String) -> Self {
         Self { text, edge: None }
@@ -192,7 +201,15 @@ impl<Id> Anomaly<Id> {
     /// Returns the site, if it is one of the user's tests or tasks.
     #[must_use]
     pub fn failed_test(&self) -> Option<&FailureSite> {
-        self.site.as_deref().filter(|_| !self.is_crash())
+        use AnomalyKind::{BrokenRule, DataRace, FailedAssertion, SanitizerReport};
+
+        let is_reported = matches!(
+            self.kind,
+            BrokenRule | DataRace | FailedAssertion | SanitizerReport
+        );
+        self.site
+            .as_deref()
+            .filter(|_| !self.kind.is_crash() && !is_reported)
     }
 
     /// Returns the name of the site, or else the kind. It labels the failure in a table of seeds.
@@ -201,23 +218,6 @@ impl<Id> Anomaly<Id> {
         self.site
             .as_ref()
             .map_or(self.kind.as_str(), |site| &site.name)
-    }
-
-    fn is_crash(&self) -> bool {
-        matches!(
-            self.kind,
-            AnomalyKind::Exited | AnomalyKind::ExitedEarly | AnomalyKind::NeverReady
-        )
-    }
-
-    /// Returns the kind, followed by any site, as in `wrong-exit of test_pay in test_pay.py:7`.
-    #[must_use]
-    pub fn identity(&self) -> String {
-        match &self.site {
-            Some(site) if self.is_crash() => format!("{} with {site}", self.kind),
-            Some(site) => format!("{} of {site}", self.kind),
-            None => self.kind.to_string(),
-        }
     }
 
     /// Replaces every operation id, including those in the steps, with the result of `convert`.

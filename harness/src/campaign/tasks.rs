@@ -5,10 +5,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use checker::Verdict;
-use checker::report::Anomaly;
 use results::VerdictDocument;
 use results::campaign::{KnownFailures, RunRecord};
-use results::document::ItemCause;
+use results::document::{FindingKey, ItemCause};
 use results::outcome::CommandOutcome;
 use results::quote::escape_and_truncate_end;
 use results::run_dir::{
@@ -231,7 +230,7 @@ pub(super) fn record_worker_failure(planned: RunRecord, error: &WorkerError) -> 
         verdict: Verdict::Unknown,
         machine_failed: true,
         event: None,
-        cause: ItemCause::MachineOrProgram.into(),
+        symptom: FindingKey::from_kind(ItemCause::MachineOrProgram.as_ref()),
         summary: escape_and_truncate_end(&error.to_string(), MAX_SUMMARY_CHARS),
         ..planned
     }
@@ -240,20 +239,25 @@ pub(super) fn record_worker_failure(planned: RunRecord, error: &WorkerError) -> 
 /// Adds the outcome of `run` to its record.
 fn complete_record(planned: RunRecord, run: &VerdictDocument) -> RunRecord {
     let shorten = |text: &str| escape_and_truncate_end(text, MAX_SUMMARY_CHARS);
+    let shorten_key = |key: FindingKey| FindingKey {
+        kind: shorten(&key.kind),
+        subject: key.subject.as_deref().map(shorten),
+        location: key.location.as_deref().map(shorten),
+    };
     let mut anomalies = BTreeMap::new();
-    for (identity, summary) in run.distinct_anomalies() {
-        anomalies.insert(shorten(&identity), shorten(summary));
+    for (key, summary) in run.findings() {
+        anomalies.insert(shorten_key(key), shorten(summary));
     }
+    let symptom = match run.primary_finding() {
+        Some(key) if run.verdict == Verdict::Invalid => key,
+        _ => FindingKey::from_kind(run.cause()),
+    };
 
     RunRecord {
         verdict: run.verdict,
-        symptom: shorten(
-            &run.primary_anomaly()
-                .map_or_else(|| run.cause().to_owned(), Anomaly::identity),
-        ),
+        symptom: shorten_key(symptom),
         untested: run.is_untested(),
         machine_failed: run.is_worth_retrying(),
-        cause: run.cause().to_owned(),
         summary: if run.verdict == Verdict::Valid {
             String::new()
         } else {

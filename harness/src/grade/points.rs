@@ -3,10 +3,10 @@
 use std::cmp::Reverse;
 
 use checker::Verdict;
-use checker::report::{AnomalyKind, CheckCategory, Score};
+use checker::report::{AnomalyKind, Score};
 use results::VerdictDocument;
 use results::document::{
-    DeterminismLevel, GradeDocument, ItemCause, ItemResult, Mismatch, NodeReport, StopReason,
+    DeterminismLevel, GradeDocument, ItemCause, ItemResult, Mismatch, StopReason,
 };
 use workloads::suite::transcript::{TranscriptResult, render_side_by_side};
 use workloads::suite::{Item, Suite, transcript};
@@ -122,23 +122,15 @@ fn first_difference(result: &TranscriptResult) -> String {
     result.note.clone()
 }
 
-/// Returns the cause of a failed run: the source location of a crash, or the kind of anomaly.
+/// Returns the label of the worst finding of a run. A crash has that of a crash in a transcript.
 fn failure_cause(run: &VerdictDocument) -> String {
-    let Some(check) = VerdictDocument::primary_failure(&run.checks) else {
+    let Some(key) = run.primary_finding() else {
         return String::new();
     };
-    let Some(anomaly) = check.anomalies.first() else {
-        return check.name.clone();
-    };
-
-    let has_crashed = |node: &&NodeReport| anomaly.nodes.contains(&node.id) && node.exit.is_some();
-    if check.category == CheckCategory::Crash
-        && let Some(node) = run.nodes.iter().find(has_crashed)
-        && let Some(location) = crash_location(&node.stderr_tail)
-    {
-        return location;
+    match &key.location {
+        Some(location) if key.is_crash() => location.clone(),
+        _ => format!("{}: {key}", run.workload),
     }
-    format!("{}: {}", run.workload, anomaly.kind)
 }
 
 fn convert_mismatch(missing: &transcript::MissingLine) -> Mismatch {

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use checker::Verdict;
-use checker::report::{CheckResult, Control};
+use checker::report::{AnomalyKind, CheckResult, Control};
 use results::{RunDir, VerdictDocument};
 
 use super::{Rerun, Trial};
@@ -35,6 +35,8 @@ pub(super) fn mark_assumptions(
         .checks
         .iter()
         .flat_map(|check| &check.anomalies)
+        // A race is a bug at any speed.
+        .filter(|anomaly| anomaly.kind != AnomalyKind::DataRace)
         .flat_map(|anomaly| &anomaly.site);
     let mut undecided: BTreeSet<String> = sites.map(|site| site.name.clone()).collect();
 

@@ -148,6 +148,7 @@ fn find_uncaught(
 ) -> Option<UncaughtError> {
     let site = run
         .primary_anomaly()
+        .filter(|anomaly| anomaly.kind.is_crash() || anomaly.failed_test().is_some())
         .and_then(|anomaly| anomaly.site.as_ref());
     let mut first: Option<UncaughtError> = None;
     for (id, node) in plan.layout.ids.iter().zip(nodes) {

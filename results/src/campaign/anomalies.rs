@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::records::{Cell, RunRecord};
 use super::triggers::Trigger;
+use crate::document::{FindingKey, as_pairs};
 
 /// The seriousness of a failure. More serious categories come first.
 #[derive(
@@ -39,7 +40,7 @@ impl Category {
         if verdict == Verdict::Unknown {
             return Self::Inconclusive;
         }
-        let kind = AnomalyKind::from_id(kind_of(kind));
+        let kind = AnomalyKind::from_id(kind);
         match kind.map(AnomalyKind::category) {
             _ if kind == Some(AnomalyKind::WrongExit) => Self::FailedTest,
             _ if kind == Some(AnomalyKind::OutageError) => Self::Outage,
@@ -63,19 +64,12 @@ impl Category {
     }
 }
 
-/// Returns the anomaly id with which an identity starts. The name of a check is returned as it is.
-pub(crate) fn kind_of(identity: &str) -> &str {
-    match identity.split_once(' ') {
-        Some((kind, _)) if AnomalyKind::from_id(kind).is_some() => kind,
-        _ => identity,
-    }
-}
-
 /// The runs of a cell that had one kind of anomaly, with the simplest of them as an example.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CellFailure {
-    /// The anomaly id with any failed test, or the name of the check that did not pass.
-    pub cause: String,
+    /// The identity of the failure.
+    #[serde(flatten)]
+    pub key: FindingKey,
     /// The seriousness of the anomaly.
     pub category: Category,
     /// The number of runs that had this anomaly.
@@ -91,7 +85,9 @@ pub struct CellFailure {
     /// The runs, grouped by the faults that cause the anomaly.
     pub triggers: Vec<Trigger>,
     /// The other anomalies of these runs, each with its number of runs.
-    pub consequences: BTreeMap<String, usize>,
+    #[serde(with = "as_pairs")]
+    #[schemars(with = "Vec<(FindingKey, usize)>")]
+    pub consequences: BTreeMap<FindingKey, usize>,
 }
 
 impl CellFailure {
@@ -99,21 +95,20 @@ impl CellFailure {
     pub(super) fn from_runs(runs: &[&RunRecord]) -> Vec<Self> {
         let mut by_headline: BTreeMap<_, Vec<&RunRecord>> = BTreeMap::new();
         for run in runs.iter().filter(|run| run.verdict != Verdict::Valid) {
-            let (identity, _) = run.headline();
-            let category = Category::new(run.verdict, identity);
+            let category = Category::new(run.verdict, &run.symptom.kind);
             // An outage hits whichever line happens to run.
-            let cause = if category == Category::Outage {
-                kind_of(identity)
+            let key = if category == Category::Outage {
+                FindingKey::from_kind(&run.symptom.kind)
             } else {
-                identity
+                run.symptom.clone()
             };
-            by_headline.entry((category, cause)).or_default().push(run);
+            by_headline.entry((category, key)).or_default().push(run);
         }
 
         let mut groups = Vec::from_iter(
             by_headline
                 .into_iter()
-                .map(|((category, cause), runs)| Self::new(category, cause, &runs)),
+                .map(|((category, key), runs)| Self::new(category, key, &runs)),
         );
         groups.sort_by_key(|group| (group.category, Reverse(group.runs)));
 
@@ -127,15 +122,11 @@ impl CellFailure {
         failures
     }
 
-    fn new(category: Category, cause: &str, runs: &[&RunRecord]) -> Self {
+    fn new(category: Category, key: FindingKey, runs: &[&RunRecord]) -> Self {
         let mut consequences = BTreeMap::new();
         for run in runs {
-            for identity in run
-                .anomalies
-                .keys()
-                .filter(|identity| **identity != run.symptom)
-            {
-                *consequences.entry(identity.clone()).or_default() += 1;
+            for other in run.anomalies.keys().filter(|other| **other != run.symptom) {
+                *consequences.entry(other.clone()).or_default() += 1;
             }
         }
 
@@ -144,13 +135,13 @@ impl CellFailure {
             |run: &&&RunRecord| triggers.first().is_some_and(|trigger| trigger.id == run.id);
         let example = runs.iter().find(is_simplest).unwrap_or(&runs[0]);
         Self {
-            cause: cause.to_owned(),
+            key,
             category,
             runs: runs.len(),
             after_seeds: runs[0].number + 1,
             seed: example.seed.clone(),
             id: example.id.clone(),
-            summary: example.headline().1.clone(),
+            summary: example.headline().to_owned(),
             triggers,
             consequences,
         }
@@ -159,8 +150,8 @@ impl CellFailure {
     /// Returns whether two wrong results have occurred together, and `other` needs no other faults.
     fn explains(&self, other: &Self) -> bool {
         let are_wrong_results = [self.category, other.category] == [Category::Safety; 2];
-        let have_met = self.consequences.contains_key(&other.cause)
-            || other.consequences.contains_key(&self.cause);
+        let have_met = self.consequences.contains_key(&other.key)
+            || other.consequences.contains_key(&self.key);
         are_wrong_results
             && have_met
             && other.triggers.iter().all(|theirs| {
@@ -174,17 +165,18 @@ impl CellFailure {
         self.runs += other.runs;
         self.after_seeds = self.after_seeds.min(other.after_seeds);
         self.triggers = Trigger::merge([&self.triggers[..], &other.triggers].concat());
-        *self.consequences.entry(other.cause).or_default() += other.runs;
+        *self.consequences.entry(other.key).or_default() += other.runs;
         add_counts(&mut self.consequences, &other.consequences);
-        self.consequences.remove(&self.cause);
+        self.consequences.remove(&self.key);
     }
 }
 
 /// One kind of anomaly in a whole campaign.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct AnomalyCount {
-    /// The anomaly id with any failed test, or the name of the check that did not pass.
-    pub kind: String,
+    /// The identity of the failure.
+    #[serde(flatten)]
+    pub key: FindingKey,
     /// The seriousness of the anomaly.
     pub category: Category,
     /// The number of runs that had this anomaly.
@@ -192,7 +184,9 @@ pub struct AnomalyCount {
     /// The runs, grouped by the faults that cause the anomaly.
     pub triggers: Vec<Trigger>,
     /// The other anomalies of these runs, each with its number of runs.
-    pub consequences: BTreeMap<String, usize>,
+    #[serde(with = "as_pairs")]
+    #[schemars(with = "Vec<(FindingKey, usize)>")]
+    pub consequences: BTreeMap<FindingKey, usize>,
     /// One run that had it.
     pub example: ExampleRun,
 }
@@ -218,7 +212,10 @@ impl AnomalyCount {
     pub fn describe_consequences(&self) -> Option<String> {
         const MAX_LISTED: usize = 6;
 
-        let list = format_truncated_list(self.consequences.keys().cloned(), MAX_LISTED);
+        let list = format_truncated_list(
+            self.consequences.keys().map(FindingKey::to_string),
+            MAX_LISTED,
+        );
         (!self.consequences.is_empty()).then(|| format!("Also in these runs: {list}."))
     }
 
@@ -230,7 +227,7 @@ impl AnomalyCount {
         for (cell, failures) in cells {
             for failure in failures {
                 let count = by_kind
-                    .entry((failure.category, &failure.cause))
+                    .entry((failure.category, &failure.key))
                     .or_insert_with(|| Self::with_example(cell, failure));
                 count.runs += failure.runs;
                 count.triggers = Trigger::merge([&count.triggers[..], &failure.triggers].concat());
@@ -246,7 +243,7 @@ impl AnomalyCount {
     /// Creates a count of zero, whose example is the first run of `failure`.
     fn with_example(cell: &Cell, failure: &CellFailure) -> Self {
         Self {
-            kind: failure.cause.clone(),
+            key: failure.key.clone(),
             category: failure.category,
             runs: 0,
             triggers: Vec::new(),
@@ -262,7 +259,7 @@ impl AnomalyCount {
     }
 }
 
-fn add_counts(sums: &mut BTreeMap<String, usize>, counts: &BTreeMap<String, usize>) {
+fn add_counts(sums: &mut BTreeMap<FindingKey, usize>, counts: &BTreeMap<FindingKey, usize>) {
     for (key, count) in counts {
         *sums.entry(key.clone()).or_default() += count;
     }

@@ -132,7 +132,7 @@ impl CellResult {
             let kinds: Vec<String> = self
                 .failures
                 .iter()
-                .map(|failure| format!("{} {}", failure.runs, failure.cause))
+                .map(|failure| format!("{} {}", failure.runs, failure.key))
                 .collect();
             parts.push(kinds.join(", "));
         }

@@ -9,6 +9,7 @@ use super::anomalies::Category;
 use super::cell_result::CellResult;
 use super::document::CampaignDocument;
 use super::records::{Cell, Origin};
+use crate::document::FindingKey;
 
 /// The differences from the previous campaign of the same name, as stored in `changes.json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -25,7 +26,8 @@ pub struct Change {
     /// Whether the anomaly is new, remains or is fixed.
     pub status: ChangeStatus,
     /// The anomaly id.
-    pub kind: String,
+    #[serde(flatten)]
+    pub key: FindingKey,
     /// The name of the program.
     pub program: String,
     /// The workload, followed by the options that distinguish the cell.
@@ -83,7 +85,7 @@ impl<'a> CellName<'a> {
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Finding<'a> {
     category: Category,
-    kind: &'a str,
+    key: FindingKey,
     cell: CellName<'a>,
 }
 
@@ -104,7 +106,7 @@ fn findings(campaign: &CampaignDocument) -> Vec<(Finding<'_>, usize)> {
             }
             let finding = Finding {
                 category: failure.category,
-                kind: &failure.cause,
+                key: failure.key.without_location(),
                 cell: CellName::new(&result.cell),
             };
             findings.push((finding, failure.runs.max(1)));
@@ -120,7 +122,9 @@ fn count_as_consequence(campaign: &CampaignDocument, finding: &Finding<'_>) -> u
         .iter()
         .filter(|result| result.invalid > 0 && CellName::new(&result.cell) == finding.cell)
         .flat_map(|result| &result.failures)
-        .filter_map(|failure| failure.consequences.get(finding.kind))
+        .flat_map(|failure| &failure.consequences)
+        .filter(|(key, _)| key.without_location() == finding.key)
+        .map(|(_, runs)| runs)
         .sum()
 }
 
@@ -171,7 +175,7 @@ impl Changes {
             };
             changes.push(Change {
                 status,
-                kind: finding.kind.to_owned(),
+                key: finding.key,
                 program: finding.cell.program.to_owned(),
                 workload: finding.cell.workload,
                 runs_before: runs.before,

@@ -38,7 +38,9 @@ impl InjectionOutcome {
             Verdict::Valid => Self::Passed,
             Verdict::Unknown if run.untested => Self::NotTried,
             Verdict::Unknown => Self::Unknown,
-            Verdict::Invalid if Category::new(run.verdict, &run.symptom) == Category::Outage => {
+            Verdict::Invalid
+                if Category::new(run.verdict, &run.symptom.kind) == Category::Outage =>
+            {
                 Self::OutageError
             }
             Verdict::Invalid => Self::Failed,

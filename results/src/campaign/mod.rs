@@ -17,7 +17,6 @@ mod records;
 pub(crate) mod tests;
 mod triggers;
 
-pub(crate) use anomalies::kind_of;
 pub use anomalies::{AnomalyCount, Category};
 pub use cell_result::CellResult;
 pub use changes::{Change, ChangeStatus, Changes};

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use workloads::campaign::Injection;
 
 use super::triggers::Diagnosis;
+use crate::document::{FindingKey, as_pairs};
 
 /// The largest number of runs that a campaign file can plan.
 const MAX_PLANNED_RUNS: u64 = 10_000_000;
@@ -269,18 +270,14 @@ pub struct RunRecord {
     /// Whether the verdict may be unknown because of the machine. A resume repeats such a run.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub machine_failed: bool,
-    /// The ID of the anomaly, or the name of the check, that kept the run from passing.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub cause: String,
+    /// The finding that kept the run from passing. The others are listed as its consequences.
+    pub symptom: FindingKey,
     /// A one-sentence description of the cause.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub summary: String,
-    /// The key in `anomalies` of the headline. The others are listed as its consequences.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub symptom: String,
-    /// Every kind of anomaly in a failed run, with the summary of its first occurrence.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub anomalies: BTreeMap<String, String>,
+    /// Every finding of a failed run, with the summary of its first occurrence.
+    #[serde(with = "as_pairs")]
+    pub anomalies: BTreeMap<FindingKey, String>,
     /// The assertions in the programs, and whether the run has satisfied each.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub assertions: BTreeMap<String, bool>,
@@ -316,12 +313,10 @@ impl RunRecord {
         (!self.machine_failed, self.verdict, self) > (!other.machine_failed, other.verdict, other)
     }
 
-    /// Returns the identity and the summary of the reason why the run did not pass.
+    /// Returns the summary of the symptom.
     #[must_use]
-    pub fn headline(&self) -> (&String, &String) {
-        self.anomalies
-            .get_key_value(&self.symptom)
-            .unwrap_or((&self.cause, &self.summary))
+    pub fn headline(&self) -> &str {
+        self.anomalies.get(&self.symptom).unwrap_or(&self.summary)
     }
 }
 

@@ -5,6 +5,7 @@ use proptest::prelude::*;
 
 use super::records::SelectedRuns;
 use super::*;
+use crate::document::FindingKey;
 
 /// Builds records for three cells: a program under test, a known-bad control and a known-good
 /// control. Each character is a run: `v` for valid, `u` for unknown, `i` for invalid, `d` for a
@@ -52,7 +53,7 @@ pub(crate) fn sample_records(verdicts: [&str; 3]) -> Records {
                 id: format!("{cell}{number}"),
                 verdict,
                 machine_failed: letter == 'd',
-                cause: "lost-add".to_owned(),
+                symptom: FindingKey::from_kind("lost-add"),
                 ..RunRecord::default()
             });
         }
@@ -163,9 +164,9 @@ fn consequence_is_a_finding_only_if_other_faults_cause_it() {
             ("diverged", last_fault),
         ];
         for (run, (symptom, fault)) in records.runs.values_mut().zip(runs) {
-            symptom.clone_into(&mut run.symptom);
+            run.symptom = FindingKey::from_kind(symptom);
             run.anomalies = [symptom, "diverged"]
-                .map(|kind| (kind.to_owned(), String::new()))
+                .map(|kind| (FindingKey::from_kind(kind), String::new()))
                 .into();
             run.faults.push(fault.to_owned());
         }
@@ -173,7 +174,7 @@ fn consequence_is_a_finding_only_if_other_faults_cause_it() {
         let anomalies = CampaignDocument::from_records(&records).anomalies;
 
         assert_eq!(
-            Vec::from_iter(anomalies.iter().map(|anomaly| &anomaly.kind)),
+            Vec::from_iter(anomalies.iter().map(|anomaly| &anomaly.key.kind)),
             expected
         );
     }

@@ -12,6 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::records::RunRecord;
+use crate::document::{FindingKey, as_pairs};
 
 /// The number of runs after which a symptom is known, whatever their faults.
 const MAX_DIAGNOSED_RUNS: usize = 3;
@@ -27,7 +28,7 @@ pub struct Diagnosis {
 
 /// The faults of the first runs with each symptom in one cell, by run number.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct KnownFailures(BTreeMap<String, Vec<(u32, Vec<String>)>>);
+pub struct KnownFailures(#[serde(with = "as_pairs")] BTreeMap<FindingKey, Vec<(u32, Vec<String>)>>);
 
 impl KnownFailures {
     /// Adds a run, if it has failed.

@@ -9,6 +9,7 @@ mod class;
 mod conclusion;
 mod environment;
 mod evidence;
+mod finding;
 mod grade;
 mod item;
 mod item_cause;
@@ -32,6 +33,8 @@ pub use evidence::{
     Evidence, EvidenceCompletion, EvidenceEvent, EvidenceMessage, EvidenceOp, NodeStacks, Setup,
     StderrExcerpt, ThreadStack, TrafficSummary,
 };
+pub use finding::FindingKey;
+pub(crate) use finding::as_pairs;
 pub use grade::GradeDocument;
 pub use item::{ItemResult, Mismatch};
 pub use item_cause::ItemCause;

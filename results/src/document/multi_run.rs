@@ -8,7 +8,7 @@ use checker::report::{Control, TestResult};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::VerdictDocument;
+use super::{FindingKey, VerdictDocument};
 
 /// A test that has failed with some seeds.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -116,7 +116,7 @@ fn reached_tests(run: &VerdictDocument) -> ReachedTests {
     reached
 }
 
-/// Returns the failures of one run by name. A cause that is not a test counts under its kind.
+/// Returns the failures of one run by their [`FindingKey::label`].
 fn failures_of(run: &VerdictDocument) -> BTreeMap<String, FailingTest> {
     let to_failure = |name: &str, summary: &str, control| FailingTest {
         name: name.to_owned(),
@@ -133,19 +133,18 @@ fn failures_of(run: &VerdictDocument) -> BTreeMap<String, FailingTest> {
 
     let mut failures = BTreeMap::new();
     for anomaly in run.checks.iter().flat_map(|check| &check.anomalies) {
-        if let Some(site) = &anomaly.site {
-            failures
-                .entry(site.name.clone())
-                .or_insert_with(|| to_failure(&site.name, &anomaly.summary, anomaly.control));
+        if let Some(subject) = FindingKey::from(anomaly).subject {
+            let failure = to_failure(&subject, &anomaly.summary, anomaly.control);
+            failures.entry(subject).or_insert(failure);
         }
     }
 
-    let cause = run.primary_anomaly();
-    let is_cause_listed = cause.is_some_and(|anomaly| anomaly.site.is_some());
-    if !is_cause_listed && run.verdict == Verdict::Invalid {
-        let control = cause.and_then(|anomaly| anomaly.control);
-        let failure = to_failure(run.cause(), &run.summary, control);
-        failures.insert(run.cause().to_owned(), failure);
+    if let Some(key) = run.primary_finding()
+        && run.verdict == Verdict::Invalid
+    {
+        let control = run.primary_anomaly().and_then(|anomaly| anomaly.control);
+        let failure = to_failure(key.label(), &run.summary, control);
+        failures.entry(key.label().to_owned()).or_insert(failure);
     }
     failures
 }

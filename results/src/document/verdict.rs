@@ -1,7 +1,6 @@
 //! `splitbrain/verdict/1`: the result of one run.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use checker::Verdict;
 use checker::formatting::pluralize;
@@ -107,33 +106,6 @@ impl VerdictDocument {
     #[must_use]
     pub fn primary_anomaly(&self) -> Option<&Anomaly> {
         Self::primary_failure(&self.checks)?.anomalies.first()
-    }
-
-    /// Returns the summary of the first anomaly with each [`Anomaly::identity`]. A
-    /// failed check without anomalies is listed under its name. Empty unless the run is invalid.
-    #[must_use]
-    pub fn distinct_anomalies(&self) -> BTreeMap<String, &str> {
-        let mut summaries: BTreeMap<String, &str> = BTreeMap::new();
-        if self.verdict != Verdict::Invalid {
-            return summaries;
-        }
-
-        for check in &self.checks {
-            if check.verdict() != Verdict::Invalid {
-                continue;
-            }
-            if check.anomalies.is_empty() {
-                summaries
-                    .entry(check.name.clone())
-                    .or_insert(&check.summary);
-            }
-            for anomaly in &check.anomalies {
-                summaries
-                    .entry(anomaly.identity())
-                    .or_insert(&anomaly.summary);
-            }
-        }
-        summaries
     }
 
     /// Returns the ids in `nodes`, without adapters and further processes such as `n0.sentinel`.

@@ -81,7 +81,7 @@ impl CasePair<'_> {
         };
         if new < old {
             Some(ChangeKind::Better)
-        } else if new.lost_points > 0 && before.note != after.note {
+        } else if new.lost_points > 0 && before.finding != after.finding {
             Some(ChangeKind::Other)
         } else {
             None

@@ -8,10 +8,10 @@ use std::path::Path;
 use checker::Verdict;
 use serde::{Deserialize, Serialize};
 
-use crate::campaign::kind_of;
 use crate::campaign::{
     CampaignDocument, Category, MANIFEST_FILE, RECORDS_FILE, RUNS_DIR, Records, Shard,
 };
+use crate::document::FindingKey;
 use crate::document::{ClassDocument, GradeDocument};
 use crate::outcome::{CLASS_FILE, CommandOutcome, GRADE_FILE, ResultDocument, SUBMISSIONS_DIR};
 use crate::quote::escape_and_truncate_end;
@@ -261,8 +261,8 @@ impl<E> Scan<'_, E> {
 }
 
 /// Joins the kinds of a run's anomalies with spaces, most serious first.
-fn join_kinds(verdict: Verdict, identities: Vec<&str>) -> String {
-    let mut kinds: Vec<&str> = identities.into_iter().map(kind_of).collect();
+fn join_kinds<'a>(verdict: Verdict, keys: impl Iterator<Item = &'a FindingKey>) -> String {
+    let mut kinds: Vec<&str> = keys.map(|key| key.kind.as_str()).collect();
     kinds.dedup();
     kinds.sort_by_cached_key(|kind| Category::new(verdict, kind));
     kinds.join(" ")
@@ -290,13 +290,7 @@ fn read_run(dir: &Path, path: &str, time_ms: i64) -> IndexedRun {
         program: run.bin.join(" "),
         verdict: run.verdict,
         cause: run.cause().to_owned(),
-        anomalies: join_kinds(
-            run.verdict,
-            run.distinct_anomalies()
-                .keys()
-                .map(String::as_str)
-                .collect(),
-        ),
+        anomalies: join_kinds(run.verdict, run.findings().keys()),
         summary: escape_and_truncate_end(&run.summary, MAX_SUMMARY_CHARS),
         workload: run.workload,
         seed: run.seed,
@@ -397,7 +391,7 @@ fn describe_campaign(batch: &mut IndexedBatch, campaign: CampaignDocument, recor
     batch.anomalies = campaign
         .anomalies
         .into_iter()
-        .map(|anomaly| kind_of(&anomaly.kind).to_owned())
+        .map(|anomaly| anomaly.key.kind)
         .collect();
     batch.verdict = Some(campaign.verdict);
     batch.summary = campaign.summary;
@@ -409,7 +403,6 @@ fn campaign_runs(path: &str, records: &Records, time_ms: i64) -> Vec<IndexedRun>
     let runs_dir = Path::new(path).join(RUNS_DIR);
     let mut runs = Vec::new();
     for (cell, run) in records.non_control_runs() {
-        let kinds = run.anomalies.keys().map(String::as_str).collect();
         runs.push(IndexedRun {
             path: format!("{}/{}", runs_dir.display(), run.id),
             time_ms,
@@ -417,8 +410,8 @@ fn campaign_runs(path: &str, records: &Records, time_ms: i64) -> Vec<IndexedRun>
             program: cell.program.clone(),
             seed: run.seed.clone(),
             verdict: run.verdict,
-            cause: run.cause.clone(),
-            anomalies: join_kinds(run.verdict, kinds),
+            cause: run.symptom.kind.clone(),
+            anomalies: join_kinds(run.verdict, run.anomalies.keys()),
             summary: run.summary.clone(),
         });
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use checker::formatting::{format_list, pluralize};
 use checker::report::{
-    Anomaly, AnomalyCollector, AnomalyKind, CheckCategory, CheckResult, Evidence,
+    Anomaly, AnomalyCollector, AnomalyKind, CheckCategory, CheckResult, Evidence, FailureSite,
 };
 
 use crate::event::{AssertionState, Event, NodeEventKind, SelfReport};
@@ -34,22 +34,32 @@ impl SelfReports {
         };
 
         let node = &event.node;
-        let anomaly = |kind, summary: String| {
+        let anomaly = |kind, summary: String, name: &str, location: Option<&str>| {
             let mut anomaly = Anomaly::new(kind, summary);
+            anomaly.site = Some(Box::new(FailureSite {
+                name: name.to_owned(),
+                location: location.map(str::to_owned),
+            }));
             anomaly.nodes.push(node.to_string());
             anomaly
         };
 
         match &**report {
-            SelfReport::Assertion { message, state, .. } => {
+            SelfReport::Assertion {
+                message,
+                state,
+                location,
+                ..
+            } => {
                 let known_state = self
                     .states
                     .entry(message.clone())
                     .or_insert(AssertionState::Unsatisfied);
                 if *state == AssertionState::Violated && *known_state != AssertionState::Violated {
                     let summary = format!("Failed assertion: {node} {report}.");
+                    let kind = AnomalyKind::FailedAssertion;
                     self.violations
-                        .push(anomaly(AnomalyKind::FailedAssertion, summary));
+                        .push(anomaly(kind, summary, message, location.as_deref()));
                 }
                 *known_state = (*known_state).max(*state);
             }
@@ -59,7 +69,7 @@ impl SelfReports {
             }
             // These belong to the check of their task.
             SelfReport::Test(_) | SelfReport::Runner(_) => {}
-            SelfReport::Sanitizer { defect, .. } => {
+            SelfReport::Sanitizer { defect, accesses } => {
                 let kind = if defect.starts_with("data race") {
                     AnomalyKind::DataRace
                 } else {
@@ -68,7 +78,12 @@ impl SelfReports {
                 let summary = format!(
                     "Sanitizer report: {node} {report}. The stacks are in {node}.stderr.log."
                 );
-                self.defects.push(anomaly(kind, summary));
+                // Either access of a race can come first.
+                let places = accesses
+                    .iter()
+                    .filter_map(|access| access.rsplit_once(" in "));
+                let location = places.map(|(_, place)| place).min();
+                self.defects.push(anomaly(kind, summary, defect, location));
             }
         }
     }

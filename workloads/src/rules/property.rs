@@ -1,6 +1,6 @@
 //! The state of one rule during a run, and the violations found so far.
 
-use checker::report::{Anomaly, AnomalyCollector, AnomalyKind};
+use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, FailureSite};
 use checker::{canonical_json, json_integer};
 use rustc_hash::FxHashMap;
 use serde_json::Value;
@@ -91,6 +91,10 @@ impl RuleStatus<'_> {
             let summary = format!("Rule \"{title}\" violated: {name} {description}.");
 
             let mut anomaly = Anomaly::new(AnomalyKind::BrokenRule, summary);
+            anomaly.site = Some(Box::new(FailureSite {
+                name: title.clone(),
+                location: None,
+            }));
             for sent in witness {
                 if let Some(request) = sent.request {
                     anomaly.messages.push(request);

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use checker::Verdict;
 use checker::formatting::{format_truncated_list, pluralize};
 use results::VerdictDocument;
+use results::document::FindingKey;
 use results::quote::escape_and_truncate_end;
 
 const MAX_LISTED_FAILURES: usize = 3;
@@ -101,15 +102,6 @@ impl NearbySchedules {
     }
 }
 
-/// The identity of a failure. It has no line number, because an edit moves the lines.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Failure<'a> {
-    check: &'a str,
-    /// The type of anomaly, unless the check lists none.
-    kind: Option<&'a str>,
-    test: Option<&'a str>,
-}
-
 /// If both runs failed, returns lines that name their common failures, or else those of each.
 pub(super) fn describe_failures(recorded: &VerdictDocument, replayed: &VerdictDocument) -> String {
     if recorded.verdict != Verdict::Invalid || replayed.verdict != Verdict::Invalid {
@@ -130,38 +122,16 @@ pub(super) fn describe_failures(recorded: &VerdictDocument, replayed: &VerdictDo
     }
 }
 
-fn list_names(failures: &BTreeSet<Failure<'_>>) -> String {
-    let names = failures.iter().map(|failure| {
-        let kind = failure.kind.unwrap_or(failure.check);
-        let name = match failure.test {
-            Some(test) => format!("{test} ({kind})"),
-            None => kind.to_owned(),
-        };
-        escape_and_truncate_end(&name, MAX_NAME_CHARS)
-    });
+fn list_names(failures: &BTreeSet<FindingKey>) -> String {
+    let names = failures
+        .iter()
+        .map(|key| escape_and_truncate_end(&key.to_string(), MAX_NAME_CHARS));
     format_truncated_list(names, MAX_LISTED_FAILURES)
 }
 
-fn failures(run: &VerdictDocument) -> BTreeSet<Failure<'_>> {
-    let mut failures = BTreeSet::new();
-    for check in &run.checks {
-        if check.verdict() != Verdict::Invalid {
-            continue;
-        }
-        for anomaly in &check.anomalies {
-            failures.insert(Failure {
-                check: &check.name,
-                kind: Some(anomaly.kind.as_str()),
-                test: anomaly.failed_test().map(|site| site.name.as_str()),
-            });
-        }
-        if check.anomalies.is_empty() {
-            failures.insert(Failure {
-                check: &check.name,
-                kind: None,
-                test: None,
-            });
-        }
-    }
-    failures
+fn failures(run: &VerdictDocument) -> BTreeSet<FindingKey> {
+    run.findings()
+        .keys()
+        .map(FindingKey::without_location)
+        .collect()
 }

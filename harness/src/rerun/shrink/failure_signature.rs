@@ -3,14 +3,15 @@
 use std::fmt;
 
 use checker::Verdict;
-use checker::report::{Anomaly, CheckResult};
+use checker::report::CheckResult;
 use results::VerdictDocument;
+use results::document::FindingKey;
 
 /// Identifies a failure by the name of the failed check and the identity of its first anomaly.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FailureSignature {
     pub(super) check: String,
-    anomaly: Option<String>,
+    anomaly: Option<FindingKey>,
 }
 
 /// The reason why a run has no failure to shrink.
@@ -49,7 +50,7 @@ impl FailureSignature {
         }
         Some(Self {
             check: check.name.clone(),
-            anomaly: check.anomalies.first().map(Anomaly::identity),
+            anomaly: check.anomalies.first().map(FindingKey::from),
         })
     }
 
@@ -61,7 +62,7 @@ impl FailureSignature {
             Some(identity) => check
                 .anomalies
                 .iter()
-                .any(|anomaly| anomaly.identity() == *identity),
+                .any(|anomaly| FindingKey::from(anomaly) == *identity),
             None => true,
         };
         checks.iter().any(|check| {
@@ -82,7 +83,7 @@ impl fmt::Display for FailureSignature {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use checker::report::AnomalyKind;
+    use checker::report::{Anomaly, AnomalyKind};
 
     fn invalid(name: &str, kind: AnomalyKind) -> CheckResult {
         CheckResult::invalid(name, "wrong", vec![Anomaly::new(kind, "wrong")])

@@ -22,7 +22,7 @@ pub(super) fn markdown_sections(campaign: &CampaignDocument, dir: CampaignDir<'_
 fn finding(anomaly: &AnomalyCount) -> String {
     let mut text = format!(
         "\n- **{}** ({}): {}",
-        escape_markdown(&anomaly.kind),
+        escape_markdown(&anomaly.key.to_string()),
         anomaly.category.label(),
         escape_markdown(&anomaly.example.summary)
     );

@@ -7,7 +7,8 @@ use serde::Serialize;
 
 use crate::campaign::{CampaignDir, CampaignDocument, CellResult, Records};
 use crate::document::{
-    ClassDocument, EvidenceMessage, GradeDocument, ItemResult, Submission, VerdictDocument,
+    ClassDocument, EvidenceMessage, FindingKey, GradeDocument, ItemResult, Submission,
+    VerdictDocument,
 };
 use crate::outcome::{CommandOutcome, ResultDocument};
 use crate::render::messages::explanation_steps;
@@ -62,6 +63,9 @@ pub struct ReportCase {
     pub replay: String,
     /// Whether a run failed but passed when it was retried.
     pub flaky: bool,
+    /// The failure, without its location. A transcript or a build has only a kind.
+    #[serde(skip)]
+    pub(crate) finding: Option<FindingKey>,
     /// The evidence, as lines of text.
     #[serde(skip)]
     pub(crate) details: String,
@@ -100,8 +104,8 @@ impl ReportCase {
         self.with_evidence_of(run, None)
     }
 
-    /// Like `with_evidence`, but prefers the check that found an anomaly of the given kind.
-    fn with_evidence_of(mut self, run: Option<&VerdictDocument>, kind: Option<&str>) -> Self {
+    /// Like `with_evidence`, but prefers the check that found the anomaly with this key.
+    fn with_evidence_of(mut self, run: Option<&VerdictDocument>, key: Option<&FindingKey>) -> Self {
         let Some(run) = run else {
             return self;
         };
@@ -110,10 +114,11 @@ impl ReportCase {
         }
 
         self.replay = run.replay.clone();
-        let Some(check) = find_explaining_check(run, &self.name, kind) else {
+        let Some(check) = find_explaining_check(run, &self.name, key) else {
             return self;
         };
 
+        self.finding = Some(FindingKey::from_check(check).without_location());
         self.details = render_evidence(check, &run.evidence, STYLE);
         if let Some(anomaly) = check.anomalies.first() {
             self.steps = explanation_steps(&anomaly.steps);
@@ -172,23 +177,28 @@ impl ReportCase {
         } else {
             &item.note
         };
+        let finding = match item.failed_run().and_then(VerdictDocument::primary_finding) {
+            Some(key) => key.without_location(),
+            None => FindingKey::from_kind(item.failure_kind()),
+        };
         Self {
             points: item.points,
             max_points: item.max_points,
             time_s: item.time_s,
             visibility: item.visibility.clone(),
             details: item_details(item, STYLE),
+            finding: (item.verdict != Verdict::Valid).then_some(finding),
             ..Self::new(&item.id, item.verdict, note).with_evidence(item.failed_run())
         }
     }
 }
 
-/// Returns the failed check called `name`, or else the check that found an anomaly of `kind`, or
+/// Returns the failed check called `name`, or else the check that found the anomaly with `key`, or
 /// else the primary failure.
 fn find_explaining_check<'a>(
     run: &'a VerdictDocument,
     name: &str,
-    kind: Option<&str>,
+    key: Option<&FindingKey>,
 ) -> Option<&'a CheckResult> {
     for check in run.failed_checks() {
         if check.name == name {
@@ -196,11 +206,11 @@ fn find_explaining_check<'a>(
         }
     }
     for check in &run.checks {
-        let has_kind = check
+        let has_key = check
             .anomalies
             .iter()
-            .any(|anomaly| Some(anomaly.identity().as_str()) == kind);
-        if has_kind {
+            .any(|anomaly| Some(&anomaly.into()) == key);
+        if has_key {
             return Some(check);
         }
     }
@@ -317,7 +327,7 @@ impl TestReport {
                 if loaded_runs < MAX_LOADED_RUNS {
                     loaded_runs += 1;
                     let run = dir.read_verdict(&failure.id).ok();
-                    case = case.with_evidence_of(run.as_ref(), Some(&failure.cause));
+                    case = case.with_evidence_of(run.as_ref(), Some(&failure.key));
                 }
                 case.replay = replay_command(&dir.run_path(&failure.id));
             }

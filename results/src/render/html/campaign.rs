@@ -15,6 +15,7 @@ use super::table::{Cell, table_script, titled_table};
 use crate::campaign::{
     CampaignDocument, Category, CellResult, ChangeStatus, Changes, FaultRow, RUNS_DIR, Records,
 };
+use crate::document::FindingKey;
 
 /// The number of rows in the tables of slowest runs and flakiest cells.
 const MAX_RANKED_ROWS: usize = 5;
@@ -102,11 +103,11 @@ fn control_table(campaign: &CampaignDocument) -> Markup {
 }
 
 /// Returns the URL that opens the run `id` at its first anomaly of the given kind.
-fn anomaly_url(links: &LinkBase, id: &str, kind: &str) -> String {
+fn anomaly_url(links: &LinkBase, id: &str, key: &FindingKey) -> String {
     format!(
         "{}#{}",
         links.report_url(format!("{RUNS_DIR}/{id}")),
-        encode(kind)
+        encode(&key.to_string())
     )
 }
 
@@ -122,23 +123,23 @@ fn anomaly_table(campaign: &CampaignDocument, links: &LinkBase) -> Markup {
 
         let example = &anomaly.example;
         let description = html! {
-            a href=(anomaly_url(links, &example.id, &anomaly.kind)) {
+            a href=(anomaly_url(links, &example.id, &anomaly.key)) {
                 (example.program) ", " (example.workload)
                 ", seed " (crate::seed::display(&example.seed))
             }
             div.soft { (render_code_spans(&example.summary)) }
             @for trigger in anomaly.triggers.iter().take(MAX_TRIGGERS) {
-                @let url = anomaly_url(links, &trigger.id, &anomaly.kind);
+                @let url = anomaly_url(links, &trigger.id, &anomaly.key);
                 div { "Fails with " a href=(url) { (render_code_spans(&trigger.describe())) } }
             }
             @if let Some(note) = anomaly.describe_consequences() { div.soft { (note) } }
         };
 
         rows.push(vec![
-            if anomaly.kind.contains(' ') {
-                Cell::new(&anomaly.kind)
+            if anomaly.key.subject.is_some() {
+                Cell::new(anomaly.key.to_string())
             } else {
-                Cell::unbroken(&anomaly.kind)
+                Cell::unbroken(&anomaly.key.kind)
             },
             Cell::number(category, anomaly.category as u8),
             Cell::number(anomaly.runs, anomaly.runs),
@@ -183,7 +184,7 @@ fn changes_section(changes: &Changes) -> Markup {
         let status = html! { span class=(class) { (change.status.label()) } };
         rows.push(vec![
             Cell::number(status, change.status as u8),
-            Cell::new(&change.kind),
+            Cell::new(change.key.to_string()),
             Cell::new(&change.program),
             Cell::new(&change.workload),
             Cell::number(change.runs_before, change.runs_before),
@@ -213,8 +214,8 @@ fn cell_table(campaign: &CampaignDocument, links: &LinkBase) -> Markup {
             || !result.not_done.is_empty();
         let examples = html! {
             @for failure in &result.failures {
-                @let url = anomaly_url(links, &failure.id, &failure.cause);
-                a href=(url) { (failure.runs) " " (failure.cause) } " "
+                @let url = anomaly_url(links, &failure.id, &failure.key);
+                a href=(url) { (failure.runs) " " (failure.key) } " "
             }
             @if needs_note { div.soft { (result.note()) } }
         };

@@ -12,6 +12,7 @@ use flate2::write::GzEncoder;
 use serde::Serialize;
 use serde_json::{Value, json};
 
+use crate::document::FindingKey;
 use crate::render::messages::explanation_steps;
 use crate::trace::{Op, Trace};
 
@@ -75,7 +76,7 @@ fn viewer_entry(trace: &Trace, anomaly: &Anomaly) -> Value {
     let lines: Vec<u64> = anomaly.ops.iter().map(|index| index + 1).collect();
     json!({
         "kind": anomaly.kind,
-        "identity": anomaly.identity(),
+        "identity": FindingKey::from(anomaly).to_string(),
         "summary": anomaly.summary,
         "steps": explanation_steps(&anomaly.steps),
         "meaning": anomaly.kind.meaning(),

@@ -111,7 +111,8 @@ fn render_anomaly(anomaly: &AnomalyCount, dir: CampaignDir<'_>, style: Style) ->
     const MAX_SUMMARY_CHARS: usize = 400;
     const MAX_TRIGGERS: usize = 5;
 
-    let kind = escape_control(&anomaly.kind);
+    let key = anomaly.key.to_string();
+    let kind = escape_control(&key);
     let example = &anomaly.example;
     let title = format!(
         "{kind}: {} ({})",
@@ -158,7 +159,7 @@ fn render_changes(changes: &Changes, style: Style) -> String {
     for change in &changes.changes {
         grid.push(vec![
             change.status.label().into(),
-            change.kind.as_str().into(),
+            change.key.to_string().into(),
             change.program.as_str().into(),
             change.workload.as_str().into(),
             change.runs_before.to_string().into(),

@@ -1,0 +1,182 @@
+//! The identity of a failure, by which shrinking, grades, seeds, campaigns and comparisons decide
+//! whether two failures are the same.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use checker::Verdict;
+use checker::report::{Anomaly, AnomalyKind, CheckResult};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::VerdictDocument;
+
+/// The identity of a failure. It is the same in every run that has this failure.
+#[derive(
+    Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+pub struct FindingKey {
+    /// The anomaly id, or the name of a check that lists no anomaly.
+    pub kind: String,
+    /// The test, the assertion, the rule, the sanitizer's defect or the error of a crash.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub subject: Option<String>,
+    /// The file and the line, such as `test_pay.py:7`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub location: Option<String>,
+}
+
+impl FindingKey {
+    /// Creates a key without a subject.
+    #[must_use]
+    pub fn from_kind(kind: &str) -> Self {
+        Self {
+            kind: kind.to_owned(),
+            ..Self::default()
+        }
+    }
+
+    /// Returns the key of the first finding of a check that did not pass.
+    #[must_use]
+    pub fn from_check(check: &CheckResult) -> Self {
+        match check.anomalies.first() {
+            Some(anomaly) => anomaly.into(),
+            None => Self::from_kind(&check.name),
+        }
+    }
+
+    /// Returns the key for comparing two versions of a program, because an edit moves its lines.
+    #[must_use]
+    pub fn without_location(&self) -> Self {
+        Self {
+            location: None,
+            ..self.clone()
+        }
+    }
+
+    /// Returns the subject, or else the kind.
+    #[must_use]
+    pub fn label(&self) -> &str {
+        self.subject.as_ref().unwrap_or(&self.kind)
+    }
+
+    /// Returns whether a process has ended with the error that is the subject.
+    #[must_use]
+    pub fn is_crash(&self) -> bool {
+        AnomalyKind::from_id(&self.kind).is_some_and(AnomalyKind::is_crash)
+    }
+}
+
+impl From<&Anomaly> for FindingKey {
+    fn from(anomaly: &Anomaly) -> Self {
+        let site = anomaly.site.as_deref();
+        Self {
+            kind: anomaly.kind.to_string(),
+            subject: site.map(|site| site.name.clone()),
+            location: site.and_then(|site| site.location.clone()),
+        }
+    }
+}
+
+/// Writes a text such as `wrong-exit of test_pay in test_pay.py:7`.
+impl fmt::Display for FindingKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.kind)?;
+        match &self.subject {
+            Some(subject) if self.is_crash() => write!(f, " with {subject}")?,
+            Some(subject) if *subject != self.kind.replace('-', " ") => write!(f, " of {subject}")?,
+            _ => {}
+        }
+        match &self.location {
+            Some(location) => write!(f, " in {location}"),
+            None => Ok(()),
+        }
+    }
+}
+
+impl VerdictDocument {
+    /// Returns the key of the worst finding, unless every check has passed.
+    #[must_use]
+    pub fn primary_finding(&self) -> Option<FindingKey> {
+        Self::primary_failure(&self.checks).map(FindingKey::from_check)
+    }
+
+    /// Returns the findings, each with the summary of its first occurrence. Empty unless the run
+    /// is invalid.
+    #[must_use]
+    pub fn findings(&self) -> BTreeMap<FindingKey, &str> {
+        let mut summaries: BTreeMap<FindingKey, &str> = BTreeMap::new();
+        if self.verdict != Verdict::Invalid {
+            return summaries;
+        }
+
+        for check in &self.checks {
+            if check.verdict() != Verdict::Invalid {
+                continue;
+            }
+            for anomaly in &check.anomalies {
+                summaries.entry(anomaly.into()).or_insert(&anomaly.summary);
+            }
+            summaries
+                .entry(FindingKey::from_check(check))
+                .or_insert(&check.summary);
+        }
+        summaries
+    }
+}
+
+/// Serializes a map by finding as a list of pairs, because the keys of a JSON object are strings.
+pub(crate) mod as_pairs {
+    use std::collections::BTreeMap;
+
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    use super::FindingKey;
+
+    pub(crate) fn serialize<V: Serialize, S: Serializer>(
+        map: &BTreeMap<FindingKey, V>,
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(map)
+    }
+
+    pub(crate) fn deserialize<'de, V: Deserialize<'de>, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<BTreeMap<FindingKey, V>, D::Error> {
+        Vec::deserialize(deserializer).map(BTreeMap::from_iter)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use checker::report::FailureSite;
+
+    use super::*;
+
+    #[test]
+    fn text_has_the_kind_the_subject_and_the_location() {
+        let text = |kind, name: &str| {
+            let site = FailureSite {
+                name: name.to_owned(),
+                location: Some("a.go:7".to_owned()),
+            };
+            let anomaly = Anomaly {
+                site: Some(Box::new(site)),
+                ..Anomaly::new(kind, "")
+            };
+            FindingKey::from(&anomaly).to_string()
+        };
+
+        let texts = [
+            text(AnomalyKind::WrongExit, "TestPay"),
+            text(AnomalyKind::Exited, "panic"),
+            text(AnomalyKind::DataRace, "data race"),
+        ];
+
+        insta::assert_snapshot!(texts.join("\n"), @r"
+        wrong-exit of TestPay in a.go:7
+        exited with panic in a.go:7
+        data-race in a.go:7
+        ");
+    }
+}
