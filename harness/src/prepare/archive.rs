@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufReader, Read, Seek, SeekFrom};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use results::run_dir::open_regular_file;
 use sandbox::lookup;
@@ -37,7 +37,38 @@ pub fn is_archive(path: &Path) -> bool {
     EXTENSIONS.iter().any(|extension| name.ends_with(extension))
 }
 
+/// An entry of an archive, without its name.
+pub(super) enum Entry<'a> {
+    Dir,
+    /// A regular file, with its mode and contents.
+    File(u32, &'a mut dyn Read),
+    Symlink(PathBuf),
+    /// A copy of the earlier entry with this name.
+    HardLink(String),
+    /// A device or a FIFO.
+    Special,
+    Invalid(io::Error),
+}
+
+/// A callback for the entries of an archive and their names.
+type Visitor<'a> = &'a mut dyn FnMut(&str, Entry<'_>) -> io::Result<()>;
+
 impl Stager {
+    pub(super) fn add_entry(&mut self, name: &str, entry: Entry<'_>) -> io::Result<()> {
+        match entry {
+            Entry::Dir => self.add_dir(name),
+            Entry::File(mode, data) => self.add_file(name, mode, data),
+            Entry::Symlink(target) => self.add_link(name, target),
+            Entry::HardLink(original) => self.add_hard_link(name, &original),
+            Entry::Special => Ok(()),
+            Entry::Invalid(error) => Err(error),
+        }
+    }
+
+    fn unpack(&mut self, archive: &Path) -> io::Result<()> {
+        read_archive(archive, &mut |name, entry| self.add_entry(name, entry))
+    }
+
     /// Copies a file or the contents of a directory, or unpacks an archive.
     pub(super) fn add_upload(&mut self, upload: &Upload) -> io::Result<()> {
         if let Some(reason) = &upload.damage {
@@ -46,7 +77,7 @@ impl Stager {
 
         let root = upload.path();
         if is_archive(Path::new(&upload.name)) && !lookup::is_dir(root) {
-            return unpack(root, self);
+            return self.unpack(root);
         }
         if lookup::is_symlink(root) || !lookup::is_dir(root) {
             return self.copy_file(&upload.name, root);
@@ -76,7 +107,7 @@ impl Stager {
         let moved = dir.join("._archive");
         fs::rename(archive, &moved)?;
         let root = std::mem::replace(&mut self.root, dir);
-        let result = unpack(&moved, self);
+        let result = self.unpack(&moved);
         self.root = root;
         result?;
 
@@ -84,51 +115,51 @@ impl Stager {
     }
 }
 
-/// Unpacks the archive at `path`. The format is detected from the contents.
-fn unpack(path: &Path, stager: &mut Stager) -> io::Result<()> {
+/// Visits the entries of the archive at `path`. The format is detected from the contents.
+pub(super) fn read_archive(path: &Path, visit: Visitor<'_>) -> io::Result<()> {
     let mut file = open_regular_file(path, MAX_STREAM_BYTES)?;
     let mut head = Vec::new();
     file.by_ref().take(TAR_MAGIC_END).read_to_end(&mut head)?;
     file.rewind()?;
     match head[..] {
-        [b'P', b'K', ..] => unpack_zip(file, stager),
-        [0x1f, 0x8b, ..] => unpack_tar(&mut flate2::read::MultiGzDecoder::new(file), stager),
-        _ if head.ends_with(b"ustar") => unpack_tar(&mut BufReader::new(file), stager),
+        [b'P', b'K', ..] => read_zip(file, visit),
+        [0x1f, 0x8b, ..] => read_tar(&mut flate2::read::MultiGzDecoder::new(file), visit),
+        _ if head.ends_with(b"ustar") => read_tar(&mut BufReader::new(file), visit),
         _ => Err(invalid_data(
             "it is not a zip, tar or tar.gz file".to_owned(),
         )),
     }
 }
 
-fn unpack_zip(file: File, stager: &mut Stager) -> io::Result<()> {
+fn read_zip(file: File, visit: Visitor<'_>) -> io::Result<()> {
     let mut archive = zip::ZipArchive::new(BufReader::new(file))?;
     for index in 0..archive.len() {
-        let entry = archive.by_index(index)?;
+        let mut entry = archive.by_index(index)?;
         // macOS writes UTF-8 without setting the flag for it. Other names are in code page 437.
         let name = match str::from_utf8(entry.name_raw()) {
             Ok(name) => name.to_owned(),
             Err(_) => entry.name()?.into_owned(),
         };
-        let result = if name.ends_with(['/', '\\']) {
-            stager.add_dir(&name)
+        let kind = if name.ends_with(['/', '\\']) {
+            Entry::Dir
         } else if entry.is_symlink() {
             let target = io::read_to_string(entry.take(MAX_LINK_BYTES));
-            target.and_then(|target| stager.add_link(&name, target.into()))
+            target.map_or_else(Entry::Invalid, |target| Entry::Symlink(target.into()))
         } else {
-            stager.add_file(&name, entry.unix_mode().unwrap_or(0), entry)
+            Entry::File(entry.unix_mode().unwrap_or(0), &mut entry)
         };
-        stager.tolerate(&name, result)?;
+        visit(&name, kind)?;
     }
 
     let directory_start = archive.central_directory_start();
     let mut reader = archive.into_inner();
     reader.seek(SeekFrom::Start(directory_start))?;
-    reject_shadowed_entries(&mut reader, stager)
+    reject_shadowed_entries(&mut reader, visit)
 }
 
 /// Rejects different files of the same name, of which `ZipArchive` silently keeps the last.
 /// `directory` is at the start of the central directory (APPNOTE.TXT, section 4.3.12).
-fn reject_shadowed_entries(directory: &mut BufReader<File>, stager: &mut Stager) -> io::Result<()> {
+fn reject_shadowed_entries(directory: &mut BufReader<File>, visit: Visitor<'_>) -> io::Result<()> {
     let mut checksums = BTreeMap::new();
     loop {
         let mut header = [0; 46];
@@ -148,12 +179,12 @@ fn reject_shadowed_entries(directory: &mut BufReader<File>, stager: &mut Stager)
         let earlier = checksums.insert(name.clone(), checksum);
         if earlier.is_some_and(|earlier| earlier != checksum) {
             let name = String::from_utf8_lossy(&name);
-            stager.tolerate(&name, Err(name_collision(&name)))?;
+            visit(&name, Entry::Invalid(name_collision(&name)))?;
         }
     }
 }
 
-fn unpack_tar(stream: &mut dyn Read, stager: &mut Stager) -> io::Result<()> {
+fn read_tar(stream: &mut dyn Read, visit: Visitor<'_>) -> io::Result<()> {
     // Headers may use only a small allowance. It is raised for the contents of each entry.
     let allowance = Cell::new(MAX_EXTENSION_BYTES);
     let mut archive = tar::Archive::new(MeteredReader {
@@ -162,7 +193,7 @@ fn unpack_tar(stream: &mut dyn Read, stager: &mut Stager) -> io::Result<()> {
     });
     let mut total_bytes = 0_u64;
     for entry in archive.entries()? {
-        let entry = entry?;
+        let mut entry = entry?;
         total_bytes = total_bytes
             .saturating_add(entry.size())
             .saturating_add(TAR_HEADER_BYTES);
@@ -173,17 +204,17 @@ fn unpack_tar(stream: &mut dyn Read, stager: &mut Stager) -> io::Result<()> {
         allowance.set(entry.size() + MAX_EXTENSION_BYTES);
         let name = decode_name(entry.path()?.as_os_str());
         let target = entry.link_name()?.unwrap_or_default().into_owned();
-        let result = match entry.header().entry_type() {
-            EntryType::Directory => stager.add_dir(&name),
-            EntryType::Symlink => stager.add_link(&name, target),
-            EntryType::Link => stager.add_hard_link(&name, &decode_name(target.as_os_str())),
+        let kind = match entry.header().entry_type() {
+            EntryType::Directory => Entry::Dir,
+            EntryType::Symlink => Entry::Symlink(target),
+            EntryType::Link => Entry::HardLink(decode_name(target.as_os_str())),
             EntryType::Regular | EntryType::Continuous | EntryType::GNUSparse => {
-                stager.add_file(&name, entry.header().mode()?, entry)
+                Entry::File(entry.header().mode()?, &mut entry)
             }
             EntryType::XGlobalHeader => continue,
-            _ => Ok(()),
+            _ => Entry::Special,
         };
-        stager.tolerate(&name, result)?;
+        visit(&name, kind)?;
     }
     // Read to the end, so that gzip verifies its checksum.
     io::copy(&mut archive.into_inner(), &mut io::sink()).map(drop)

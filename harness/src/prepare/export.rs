@@ -5,11 +5,14 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use results::run_dir::remove_tree;
+use sandbox::lookup;
 
-use super::nesting::only_subdirectory;
-use super::stage::Stager;
-use super::upload::{MAX_BYTES, MAX_ENTRIES, Upload};
+use super::archive::{Entry, read_archive};
+use super::nesting::has_document_name;
+use super::stage::{Quota, Stager};
+use super::upload::{MAX_BYTES, MAX_ENTRIES};
 use crate::os::list_dir;
+use crate::program::files::classify_by_path;
 
 /// The limits of an export, as a multiple of those of one submission.
 const LIMIT_FACTOR: usize = 16;
@@ -30,29 +33,26 @@ impl Export {
     /// Fails if the archive is malformed or too large, or has a bad entry outside any submission.
     pub(crate) fn unpack(archive: &Path, to: &Path) -> io::Result<Self> {
         remove_tree(to)?;
-        let mut stager = Stager::with_limits(
-            to,
-            LIMIT_FACTOR as u64 * MAX_BYTES,
-            LIMIT_FACTOR * MAX_ENTRIES,
-        )?;
-        stager.rejected = Some(BTreeMap::new());
-        stager.add_upload(&Upload::new(archive))?;
-        let rejected = stager.rejected.take().unwrap_or_default();
-        let prefixes = std::mem::take(&mut stager.prefixes);
+        let mut unpacker = Unpacker {
+            stager: Stager::with_limits(to, MAX_BYTES, MAX_ENTRIES)?,
+            root: to,
+            dir: to.join(find_wrapper(archive)?),
+            quotas: BTreeMap::new(),
+            total: Quota::new(LIMIT_FACTOR as u64 * MAX_BYTES, LIMIT_FACTOR * MAX_ENTRIES),
+            damage: BTreeMap::new(),
+        };
+        read_archive(archive, &mut |name, entry| unpacker.add(name, entry))?;
+        let Unpacker {
+            stager,
+            dir,
+            quotas,
+            mut damage,
+            ..
+        } = unpacker;
         stager.finish()?;
 
-        let dir = only_subdirectory(to).unwrap_or(to.to_owned());
-        let mut damage = BTreeMap::new();
-        for (name, error) in rejected {
-            let Some(submission) = find_owner(&name, to, &dir) else {
-                return Err(error);
-            };
-            damage.insert(submission, error.to_string());
-        }
-        for prefix in prefixes {
-            if let Some(submission) = find_owner(&prefix, to, &dir)
-                && !submission.try_exists()?
-            {
+        for submission in quotas.into_keys().flatten() {
+            if submission.metadata().is_err() {
                 let reason = "it is a link or a special file, or has a reserved name";
                 damage.entry(submission).or_insert(reason.to_owned());
             }
@@ -61,7 +61,9 @@ impl Export {
         // A student must be listed even if none of their files could be unpacked.
         let mut paths: BTreeSet<PathBuf> = damage.keys().cloned().collect();
         paths.extend(list_dir(to)?);
-        paths.extend(list_dir(&dir)?);
+        if lookup::is_dir(&dir) {
+            paths.extend(list_dir(&dir)?);
+        }
         paths.remove(&dir);
         Ok(Self {
             paths: paths.into_iter().collect(),
@@ -70,12 +72,132 @@ impl Export {
     }
 }
 
-/// Returns the entry of `dir` in which the path `name` starts. It is relative to `root`.
-fn find_owner(name: &str, root: &Path, dir: &Path) -> Option<PathBuf> {
-    let parts = name
-        .split(['/', '\\'])
-        .take_while(|part| !["", ".."].contains(part));
-    let path = root.join(PathBuf::from_iter(parts));
-    let first = path.strip_prefix(dir).ok()?.iter().next()?;
-    Some(dir.join(first))
+/// Gives each submission of an archive a quota of its own.
+struct Unpacker<'a> {
+    stager: Stager,
+    root: &'a Path,
+    /// The directory that contains the submissions.
+    dir: PathBuf,
+    /// The quota of each submission, and that of all other entries.
+    quotas: BTreeMap<Option<PathBuf>, Quota>,
+    total: Quota,
+    damage: BTreeMap<PathBuf, String>,
+}
+
+impl Unpacker<'_> {
+    fn add(&mut self, name: &str, entry: Entry<'_>) -> io::Result<()> {
+        let path = self.root.join(leading_path(name));
+        let first = path
+            .strip_prefix(&self.dir)
+            .ok()
+            .and_then(|rest| rest.iter().next());
+        let owner = first.map(|first| self.dir.join(first));
+        if owner
+            .as_ref()
+            .is_some_and(|it| self.damage.contains_key(it))
+        {
+            return Ok(());
+        }
+
+        let before = *self
+            .quotas
+            .entry(owner.clone())
+            .or_insert_with(|| Quota::new(MAX_BYTES, MAX_ENTRIES));
+        self.stager.quota = before;
+        let result = self.stager.add_entry(name, entry);
+        let after = self.stager.quota;
+        self.quotas.insert(owner.clone(), after);
+
+        self.total.spend_bytes(after.bytes - before.bytes)?;
+        self.total.spend_entries(after.entries - before.entries)?;
+        match (result, owner) {
+            (Err(error), Some(owner)) if !lookup::is_machine_failure(&error) => {
+                self.damage.insert(owner, error.to_string());
+                self.total.spend_entries(1)
+            }
+            (result, _) => result,
+        }
+    }
+}
+
+/// Returns the folder that holds all submissions, or an empty path. The names of the entries decide
+/// that, because a student can keep their own from being unpacked.
+fn find_wrapper(archive: &Path) -> io::Result<PathBuf> {
+    // Whether each name at the top is a folder.
+    let mut tops: BTreeMap<PathBuf, bool> = BTreeMap::new();
+    read_archive(archive, &mut |name, entry| {
+        let path = leading_path(name);
+        let Some(top) = path.iter().next().map(PathBuf::from) else {
+            return Ok(());
+        };
+        let is_dir = path != top || matches!(entry, Entry::Dir);
+        let is_hidden = top.to_string_lossy().starts_with('.') || classify_by_path(&top).is_some();
+        if !is_hidden && (is_dir || !has_document_name(&top)) && tops.len() < 2 {
+            tops.insert(top, is_dir);
+        }
+        Ok(())
+    })?;
+
+    match tops.pop_first() {
+        Some((top, true)) if tops.is_empty() => Ok(top),
+        _ => Ok(PathBuf::new()),
+    }
+}
+
+/// Returns the part of an entry's name that stays inside the archive.
+fn leading_path(name: &str) -> PathBuf {
+    name.split(['/', '\\'])
+        .filter(|part| *part != ".")
+        .take_while(|part| !["", ".."].contains(part))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Unpacks a class of `amy` and of these further files. Returns each name, and whether it is
+    /// damaged.
+    fn unpack_with(files: &[String]) -> Vec<(String, bool)> {
+        let temp = tempfile::tempdir().unwrap();
+        let archive = temp.path().join("class.tar");
+        let mut builder = tar::Builder::new(std::fs::File::create(&archive).unwrap());
+        for name in files.iter().map(String::as_str).chain(["amy/node.py"]) {
+            let mut header = tar::Header::new_gnu();
+            header.set_size(0);
+            header.set_mode(0o644);
+            builder.append_data(&mut header, name, io::empty()).unwrap();
+        }
+        builder.finish().unwrap();
+
+        let export = Export::unpack(&archive, &temp.path().join("class")).unwrap();
+        let describe = |path: &PathBuf| {
+            let name = path.file_name().unwrap().to_string_lossy();
+            (
+                name.chars().take(3).collect(),
+                export.damage.contains_key(path),
+            )
+        };
+        export.paths.iter().map(describe).collect()
+    }
+
+    #[test]
+    fn no_name_spoils_a_classmate() {
+        for name in [
+            "eve/journal.jsonl.zst".to_owned(),
+            format!(r"eve{}\.git", "e".repeat(300)),
+        ] {
+            let expected = [("amy".to_owned(), false), ("eve".to_owned(), true)];
+            assert_eq!(unpack_with(&[name]), expected);
+        }
+    }
+
+    #[test]
+    fn each_submission_has_its_own_quota() {
+        // An entry that replaces another counts again.
+        let files = vec!["eve/a.txt".to_owned(); MAX_ENTRIES + 1];
+
+        let expected = [("amy".to_owned(), false), ("eve".to_owned(), true)];
+        assert_eq!(unpack_with(&files), expected);
+    }
 }

@@ -25,13 +25,16 @@ fn significant_entries(dir: &Path) -> Vec<PathBuf> {
 
 /// Returns whether `path` is a file for people, such as a report.
 pub(super) fn is_document(path: &Path) -> bool {
-    lookup::is_file(path)
-        && !path.ends_with("CMakeLists.txt")
+    lookup::is_file(path) && has_document_name(path)
+}
+
+pub(super) fn has_document_name(path: &Path) -> bool {
+    !path.ends_with("CMakeLists.txt")
         && !path.ends_with("requirements.txt")
         && has_extension(path, &["doc", "docx", "html", "md", "pdf", "txt"])
 }
 
-pub(super) fn only_subdirectory(dir: &Path) -> Option<PathBuf> {
+fn only_subdirectory(dir: &Path) -> Option<PathBuf> {
     let [only] = significant_entries(dir).try_into().ok()?;
     (lookup::is_dir(&only) && !lookup::is_symlink(&only)).then_some(only)
 }

@@ -1,11 +1,12 @@
 //! Writes a safe copy of untrusted files. Directories and archives both go through [`Stager`], so
 //! the same limits and repairs apply to them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs::{self, File, Permissions};
 use std::io::{self, Read};
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use results::run_dir::{open_regular_file, remove_tree};
 use results::untrusted::UntrustedDir;
@@ -25,17 +26,50 @@ const MAX_SCRIPT_BYTES: u64 = 1 << 20;
 /// Symbolic links are created last, so no entry can be written through one.
 pub(super) struct Stager {
     pub(super) root: PathBuf,
-    max_bytes: u64,
-    max_entries: usize,
-    remaining_bytes: u64,
-    remaining_entries: usize,
+    pub(super) quota: Quota,
     links: Vec<Link>,
     /// The directories that turned out not to belong to the submission.
     omitted_dirs: BTreeSet<PathBuf>,
-    /// The errors of single entries by name, or `None` if the first one ends the copy.
-    pub(super) rejected: Option<BTreeMap<String, io::Error>>,
-    /// The first two components of every entry's name. Collected only together with `rejected`.
-    pub(super) prefixes: BTreeSet<String>,
+    /// The modification time of all files. The order of the copy must not decide what `make` builds.
+    time: SystemTime,
+}
+
+/// The bytes and the entries that have been written, and their limits.
+#[derive(Clone, Copy)]
+pub(super) struct Quota {
+    pub(super) bytes: u64,
+    pub(super) entries: usize,
+    max_bytes: u64,
+    max_entries: usize,
+}
+
+impl Quota {
+    pub(super) fn new(max_bytes: u64, max_entries: usize) -> Self {
+        Self {
+            bytes: 0,
+            entries: 0,
+            max_bytes,
+            max_entries,
+        }
+    }
+
+    pub(super) fn spend_bytes(&mut self, count: u64) -> io::Result<()> {
+        self.bytes += count;
+        if self.bytes > self.max_bytes {
+            let message = format!("it is larger than {} MiB", self.max_bytes >> 20);
+            return Err(quota_exceeded(message));
+        }
+        Ok(())
+    }
+
+    pub(super) fn spend_entries(&mut self, count: usize) -> io::Result<()> {
+        self.entries += count;
+        if self.entries > self.max_entries {
+            let message = format!("it has more than {} files", self.max_entries);
+            return Err(quota_exceeded(message));
+        }
+        Ok(())
+    }
 }
 
 /// A symbolic link that has not been created yet.
@@ -50,43 +84,11 @@ impl Stager {
         fs::create_dir_all(root)?;
         Ok(Self {
             root: root.canonicalize()?,
-            max_bytes: bytes,
-            max_entries: entries,
-            remaining_bytes: bytes,
-            remaining_entries: entries,
+            quota: Quota::new(bytes, entries),
             links: Vec::new(),
             omitted_dirs: BTreeSet::new(),
-            rejected: None,
-            prefixes: BTreeSet::new(),
+            time: root.metadata()?.modified()?,
         })
-    }
-
-    /// Moves the error of the entry `name` to `rejected`, if further entries can still be added.
-    pub(super) fn tolerate(&mut self, name: &str, result: io::Result<()>) -> io::Result<()> {
-        let Some(rejected) = &mut self.rejected else {
-            return result;
-        };
-        let Err(error) = result else {
-            let parts = name.split(['/', '\\']).filter(|part| *part != ".");
-            let prefix = parts.take(2).collect::<Vec<_>>().join("/");
-            let is_new = self.prefixes.insert(prefix);
-            return self.spend_entries(usize::from(is_new));
-        };
-        if error.kind() == io::ErrorKind::QuotaExceeded || lookup::is_machine_failure(&error) {
-            return Err(error);
-        }
-
-        rejected.insert(name.chars().take(MAX_PATH_BYTES).collect(), error);
-        self.spend_entries(1)
-    }
-
-    fn spend_entries(&mut self, count: usize) -> io::Result<()> {
-        if count > self.remaining_entries {
-            let message = format!("it has more than {} files", self.max_entries);
-            return Err(quota_exceeded(message));
-        }
-        self.remaining_entries -= count;
-        Ok(())
     }
 
     pub(super) fn copy_file(&mut self, name: &str, from: &Path) -> io::Result<()> {
@@ -134,13 +136,10 @@ impl Stager {
             replaced_hash = Some(hash_file(&path)?);
         }
 
-        let mut limited = data.take(self.remaining_bytes + 1);
-        let bytes = io::copy(&mut limited, &mut File::create(&path)?)?;
-        if bytes > self.remaining_bytes {
-            let message = format!("it is larger than {} MiB", self.max_bytes >> 20);
-            return Err(quota_exceeded(message));
-        }
-        self.remaining_bytes -= bytes;
+        let remaining_bytes = self.quota.max_bytes.saturating_sub(self.quota.bytes);
+        let mut file = File::create(&path)?;
+        let bytes = io::copy(&mut data.take(remaining_bytes + 1), &mut file)?;
+        self.quota.spend_bytes(bytes)?;
 
         // Archives from Windows have no permissions, so recognize programs by their contents.
         let is_program = repair_program(&path, bytes)?;
@@ -152,7 +151,8 @@ impl Stager {
 
         let is_executable = is_program || mode & 0o100 != 0;
         let mode = if is_executable { 0o755 } else { 0o644 };
-        fs::set_permissions(&path, Permissions::from_mode(mode))
+        file.set_modified(self.time)?;
+        file.set_permissions(Permissions::from_mode(mode))
     }
 
     /// Validates the name of an entry, creates its parent directories and returns its path. Returns
@@ -187,7 +187,7 @@ impl Stager {
         }
 
         let new_entry_count = path.ancestors().take_while(|dir| !dir.exists()).count();
-        self.spend_entries(new_entry_count.max(1))?;
+        self.quota.spend_entries(new_entry_count.max(1))?;
         ensure_dir(path.parent().unwrap_or(&self.root))?;
         Ok(Some(path))
     }
@@ -198,7 +198,7 @@ impl Stager {
 
     /// Removes what has been unpacked of `dir`, and skips the rest of it.
     fn omit(&mut self, dir: PathBuf) -> io::Result<()> {
-        self.spend_entries(1)?;
+        self.quota.spend_entries(1)?;
         remove_tree(&dir)?;
         self.omitted_dirs.insert(dir);
         Ok(())

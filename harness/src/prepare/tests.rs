@@ -258,3 +258,20 @@ fn limits_apply_to_what_is_written() {
     );
     assert!(stager.add_dir("a/b/c/d").is_err());
 }
+
+#[test]
+fn all_files_of_a_copy_have_the_same_time() {
+    let temp = tempfile::tempdir().unwrap();
+    let start = std::time::UNIX_EPOCH;
+    fs::File::open(temp.path())
+        .unwrap()
+        .set_modified(start)
+        .unwrap();
+    let mut stager = stage::Stager::with_limits(temp.path(), 1000, 4).unwrap();
+
+    for name in ["node", "node.c"] {
+        stager.add_file(name, 0, std::io::empty()).unwrap();
+        let time = temp.path().join(name).metadata().unwrap().modified();
+        assert_eq!(time.unwrap(), start);
+    }
+}

@@ -170,6 +170,8 @@ fn bad_entry_of_an_export_spoils_only_its_submission() {
     course.write("class/eve/node.py", &node(""));
     course.write(r"class/eve/..\amy\node.py", "");
     course.write(&format!("class/ida/{}node.py", "long/".repeat(220)), "");
+    // This name marks its directory as a result, which is left out.
+    course.write("class/joe/journal.jsonl.zst", "");
 
     for members in ["class", "-C class ."] {
         let line = format!(
@@ -181,5 +183,6 @@ fn bad_entry_of_an_export_spoils_only_its_submission() {
         class.assert_points("amy", Some(10));
         class.assert_points("eve", None);
         class.assert_points("ida", None);
+        class.assert_points("joe", None);
     }
 }
