@@ -9,6 +9,8 @@ use crate::{HostIds, Layers, Policy, sys};
 /// Maximum number of processes and threads of a program.
 pub(crate) const MAX_PROCESSES: u64 = 4096;
 const MAX_OPEN_FILES: u64 = 4096;
+/// All programs of a user share a larger quota of queued signals, which none may use up.
+const MAX_PENDING_SIGNALS: u64 = 2048;
 /// The length that a file may always have. A sparse file takes less space.
 const MIN_FILE_LIMIT_BYTES: u64 = 1 << 30;
 
@@ -26,7 +28,7 @@ pub(crate) fn can_supervise_users() -> bool {
 
 /// Pairs of an `RLIMIT_*` resource and its limit.
 #[derive(Debug)]
-pub(crate) struct ResourceLimits([(i64, u64); 5]);
+pub(crate) struct ResourceLimits([(i64, u64); 6]);
 
 impl ResourceLimits {
     pub(crate) fn new(policy: &Policy, layers: Layers) -> Self {
@@ -47,6 +49,7 @@ impl ResourceLimits {
                 libc::RLIMIT_FSIZE,
                 policy.max_file_bytes.max(MIN_FILE_LIMIT_BYTES),
             ),
+            (libc::RLIMIT_SIGPENDING, MAX_PENDING_SIGNALS),
             (libc::RLIMIT_CORE, 0),
         ];
         Self(all.map(|(resource, max)| (resource.into(), max)))

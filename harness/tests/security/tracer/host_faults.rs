@@ -209,6 +209,14 @@ fn user_without_other_quotas() {
             "libc.mq_open(b'/splitbrain-quota', 0o102, 0o600, None)",
             "`ulimit -q`",
         ),
+        (
+            "",
+            "import socket\n\
+             resource.setrlimit(resource.RLIMIT_NOFILE, (20, 20))\n\
+             sender, receiver = socket.socketpair()\n\
+             for _ in range(2): socket.send_fds(sender, [b'x'], [0] * 30)",
+            "`ulimit -n`, which also limits the descriptors in flight",
+        ),
     ] {
         assert_host_fault(&run(limit, code), HostFault::UserQuota(quota));
     }

@@ -7,6 +7,7 @@ use super::watchdog::StallSamples;
 use super::{World, sites, syscalls};
 use crate::arch::{self, tracer_traps};
 use crate::command::TimeNs;
+use crate::failure::HostFault;
 use crate::memory::TraceeMemory;
 use crate::model::burst::Burst;
 use crate::model::clock::add_timer_slack;
@@ -476,6 +477,10 @@ impl World {
         }
         if fixups.is_fork && registers.return_value() == -i64::from(libc::EAGAIN) {
             self.failures.on_fork_refused(self.stats.threads);
+        }
+        if fixups.sends_descriptors && registers.return_value() == -i64::from(libc::ETOOMANYREFS) {
+            let quota = "`ulimit -n`, which also limits the descriptors in flight";
+            self.failures.record(HostFault::UserQuota(quota));
         }
 
         if let Some(sender) = fixups.sender

@@ -14,6 +14,7 @@ use crate::image::page;
 use crate::sys::fd::PIPE_BYTES;
 use crate::tracer::World;
 use crate::tracer::nodes::MAX_BUFFERED_OUTPUT_BYTES;
+use crate::tracer::state::Fixups;
 
 /// A writable pipe accepts this many bytes without blocking.
 const PIPE_CHUNK_BYTES: u64 = 4096;
@@ -52,7 +53,7 @@ pub(super) fn handle(world: &mut World, call: &Syscall, transfer: Transfer) -> S
         if probe.poll(world, call, POLLOUT) == 0 {
             world.charge_empty_poll(call.thread);
         }
-        return SyscallAction::PassThrough;
+        return pass_to_kernel(call, transfer);
     }
     if transfer == Transfer::File {
         return send_file(world, call, probe);
@@ -66,8 +67,16 @@ pub(super) fn handle(world: &mut World, call: &Syscall, transfer: Transfer) -> S
     } else if probe.poll(world, call, POLLOUT) == 0 {
         probe.block(world, call, POLLOUT)
     } else {
-        SyscallAction::PassThrough
+        pass_to_kernel(call, transfer)
     }
+}
+
+fn pass_to_kernel(call: &Syscall, transfer: Transfer) -> SyscallAction {
+    let has_header = matches!(transfer, Transfer::Message | Transfer::Batch);
+    SyscallAction::PassWithFixups(Fixups {
+        sends_descriptors: has_header && buffers(call, transfer).is_none(),
+        ..Fixups::default()
+    })
 }
 
 /// Handles a write to a node's stdout or stderr, as if their reader always kept up.
