@@ -72,6 +72,8 @@ pub(super) struct Confinement {
     started_at_s: i64,
     /// The free resources at the start of the current step.
     headroom: Headroom,
+    /// Whether a disk has had less free space than a single node may use.
+    pub(super) has_lacked_space: bool,
     exceeded: Option<WorkerLimit>,
     cgroup: Option<Cgroup>,
     /// The cache of built programs, if it ends with the worker.
@@ -97,6 +99,8 @@ impl Drop for Confinement {
         }
         // The tracer has created logs as this user, who is about to be another submission.
         if let Some(user) = host_user::id(&self.settings) {
+            // A hard link to one of these files would become root's too, and stay forever.
+            let _ = host_user::clean_up(&self.settings);
             for dir in &self.own_dirs {
                 let _ = sandbox::transfer_files(dir, user, 0);
             }
@@ -150,6 +154,7 @@ impl Confinement {
             headroom: Headroom::measure(&own_dirs),
             own_dirs,
             started_at_s: dirs.scratch.metadata()?.ctime(),
+            has_lacked_space: false,
             exceeded: None,
             cgroup,
             // A class would otherwise leave the builds of all its students.
@@ -162,7 +167,14 @@ impl Confinement {
     /// Sets the deadline for a step that starts now, and that the worker ends after `limit`.
     pub(super) fn start_step(&mut self, limit: Duration) {
         self.remaining_time = limit.saturating_add(limit / 2).saturating_add(GRACE_PERIOD);
-        self.headroom = Headroom::measure(&self.own_dirs);
+        self.headroom = self.measure_headroom();
+    }
+
+    fn measure_headroom(&mut self) -> Headroom {
+        let headroom = Headroom::measure(&self.own_dirs);
+        let needed_bytes = sandbox_policy::disk_limit_bytes(&self.settings);
+        self.has_lacked_space |= headroom.lacks_disk_space(needed_bytes);
+        headroom
     }
 
     /// Shortens the deadline, because the worker has been asked to stop.
@@ -201,7 +213,7 @@ impl Confinement {
     }
 
     fn find_exceeded_limit(
-        &self,
+        &mut self,
         worker: Pid,
         processes: &LazyCell<ProcessTable>,
         worker_count: u64,
@@ -210,7 +222,7 @@ impl Confinement {
             return Some(WorkerLimit::Deadline);
         }
         // Listing the processes is costly, so it is done at every poll only if memory is vanishing.
-        let headroom = Headroom::measure(&self.own_dirs);
+        let headroom = self.measure_headroom();
         let is_due = self.poll_count.is_multiple_of(POLLS_PER_FULL_CHECK);
         let is_growing = headroom.memory_lost_since(&self.headroom) > self.max_memory_bytes / 4;
         if self.cgroup.is_none()

@@ -24,6 +24,11 @@ impl Headroom {
         }
     }
 
+    /// Returns whether any file system has less than `bytes` left.
+    pub(super) fn lacks_disk_space(&self, bytes: u64) -> bool {
+        self.disks.iter().flatten().any(|free| *free < bytes)
+    }
+
     pub(super) fn memory_lost_since(&self, earlier: &Self) -> u64 {
         loss(earlier.memory, self.memory)
     }
@@ -48,7 +53,8 @@ fn loss(before: Option<u64>, after: Option<u64>) -> u64 {
 }
 
 fn free_bytes(dir: &Path) -> Option<u64> {
-    let disk = statvfs(dir).ok()?;
+    // Some file systems report no sizes.
+    let disk = statvfs(dir).ok().filter(|disk| disk.blocks() > 0)?;
     let bytes = u128::from(disk.blocks_available()) * u128::from(disk.fragment_size());
     bytes.try_into().ok()
 }

@@ -96,6 +96,9 @@ pub(crate) trait Batch {
     /// Receives a message of a running task.
     fn on_notice(&mut self, _tag: &Self::Tag, _notice: <Self::Task as Task>::Notice) {}
 
+    /// Is called before [`Self::on_finish`] if a disk was nearly full while a confined task ran.
+    fn on_low_disk(&mut self, _tag: &Self::Tag) {}
+
     /// Records a result. Is not called for a task that a signal stopped.
     fn on_finish(
         &mut self,
@@ -205,7 +208,11 @@ impl Executor {
             let Some(exit) = self.wait_for_worker(&mut pool, &mut on_line) else {
                 return Ok(());
             };
+            let has_lacked_space = exit.has_lacked_space;
             let (tag, result) = running.finish(exit);
+            if has_lacked_space {
+                batch.on_low_disk(&tag);
+            }
             if result.is_ok() || self.signal_exit().is_none() {
                 batch.on_finish(tag, result)?;
             }

@@ -47,6 +47,8 @@ pub(super) struct WorkerExit {
     pub(super) worker: WorkerId,
     /// The limit at which the worker was killed. It voids any result that the worker has sent.
     pub(super) exceeded_limit: Option<WorkerLimit>,
+    /// Whether a disk was nearly full at some time while the worker ran.
+    pub(super) has_lacked_space: bool,
     /// The error that applies if the worker has not sent a result.
     pub(super) error: WorkerError,
 }
@@ -229,12 +231,11 @@ impl Worker {
 
     /// Releases the resources of a worker that has exited.
     fn finish(self, id: WorkerId, error: WorkerError) -> WorkerExit {
-        let exceeded_limit = self
-            .confinement
-            .and_then(|confinement| confinement.exceeded_limit());
+        let confinement = self.confinement.as_ref();
         WorkerExit {
             worker: id,
-            exceeded_limit,
+            exceeded_limit: confinement.and_then(Confinement::exceeded_limit),
+            has_lacked_space: confinement.is_some_and(|it| it.has_lacked_space),
             error,
         }
     }

@@ -3,13 +3,15 @@
 //! A worker that dies costs only the step that it was running, because a new worker continues
 //! after that step. Steps that the machine may have spoiled are tried once more at the end, alone,
 //! because another submission may have used up the disk, the memory or the CPU. So are failed
-//! builds, which share the quotas of their user with other workers.
+//! builds, which share the quotas of their user with other workers, and all failures on a disk that
+//! was nearly full.
 
 use std::collections::VecDeque;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
+use checker::Verdict;
 use nix::libc::SIGKILL;
 use results::document::{GradeDocument, ItemCause, ItemResult};
 use results::quote::escape_and_truncate_end;
@@ -20,7 +22,9 @@ use super::isolation::isolate_submissions;
 use super::{GradeNotice, GradeTask, Subject};
 use crate::error::FatalError;
 use crate::grade::{StepOutcome, SuiteSource};
+use crate::prepare::build::GoCaches;
 use crate::program::Settings;
+use crate::program::sandbox_policy::Trust;
 use crate::workers::{Batch, Executor, MAX_SUMMARY_CHARS, TaskResult, WorkerError, WorkerLimit};
 
 /// Receives the progress and the grades of the tasks, which it knows by their indices.
@@ -45,9 +49,11 @@ pub(crate) fn grade_all<S: SuiteSource, P: Subject>(
         pending: (0..tasks.len()).collect(),
         retries: VecDeque::new(),
         is_retrying: false,
+        has_machine_failed: false,
         is_parallel: tasks.len() > 1 && executor.max_workers > 1,
         current_steps: vec![None; tasks.len()],
         start_times: vec![None; tasks.len()],
+        has_lacked_space: vec![false; tasks.len()],
         tasks,
         suite,
         settings: executor.settings.clone(),
@@ -62,9 +68,13 @@ struct GradeQueue<'a, S, P> {
     current_steps: Vec<Option<PathBuf>>,
     /// The start of the current attempt at each task.
     start_times: Vec<Option<Instant>>,
+    /// Whether a disk was nearly full during each task.
+    has_lacked_space: Vec<bool>,
     pending: VecDeque<usize>,
     retries: VecDeque<usize>,
     is_retrying: bool,
+    /// Whether any task has been undecided because of the machine.
+    has_machine_failed: bool,
     /// Whether first attempts run at the same time.
     is_parallel: bool,
     suite: &'a Suite,
@@ -82,6 +92,10 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
             if self.pending.is_empty() && is_idle {
                 self.is_retrying = true;
                 if let Some(index) = self.retries.pop_front() {
+                    let is_submission = self.tasks[index].trust == Trust::Submission;
+                    if is_submission && self.has_lacked_space[index] && self.has_machine_failed {
+                        GoCaches::clear(&self.settings);
+                    }
                     self.pending.push_back(index);
                 }
             }
@@ -118,6 +132,10 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
         }
     }
 
+    fn on_low_disk(&mut self, &index: &usize) {
+        self.has_lacked_space[index] = true;
+    }
+
     fn on_finish(
         &mut self,
         index: usize,
@@ -135,8 +153,9 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
             }
             // Even if every item has a result, only a worker can complete the grade.
             (Err(error), None)
-                if !self.is_retrying && self.is_worth_retrying(&aborted_by(&error)) =>
+                if !self.is_retrying && self.is_worth_retrying(index, &aborted_by(&error)) =>
             {
+                self.has_machine_failed = true;
                 self.retry_later(index);
                 return Ok(());
             }
@@ -146,7 +165,8 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
             }
         };
 
-        let is_doubtful = grade.items.iter().any(|item| self.is_doubtful(item));
+        self.has_machine_failed |= grade.items.iter().any(ItemResult::is_worth_retrying);
+        let is_doubtful = grade.items.iter().any(|item| self.is_doubtful(index, item));
         if is_doubtful && !grade.interrupted && !self.is_retrying {
             self.retry_later(index);
             return Ok(());
@@ -160,23 +180,24 @@ impl<S, P> GradeQueue<'_, S, P> {
     /// Queues a task again, and forgets the steps that the machine may have spoiled.
     fn retry_later(&mut self, index: usize) {
         let mut steps = std::mem::take(&mut self.tasks[index].steps);
-        steps.retain(|_, outcome| !self.is_worth_retrying(outcome));
+        steps.retain(|_, outcome| !self.is_worth_retrying(index, outcome));
         self.tasks[index].steps = steps;
         self.start_times[index] = None;
         self.retries.push_back(index);
     }
 
-    fn is_worth_retrying(&self, outcome: &StepOutcome) -> bool {
+    fn is_worth_retrying(&self, index: usize, outcome: &StepOutcome) -> bool {
         match outcome {
-            StepOutcome::Finished(result) => self.is_doubtful(result),
+            StepOutcome::Finished(result) => self.is_doubtful(index, result),
             StepOutcome::Aborted { cause, .. } => cause.is_worth_retrying(),
         }
     }
 
     /// Returns whether the machine or another submission may have spoiled `item`.
-    fn is_doubtful(&self, item: &ItemResult) -> bool {
-        item.is_worth_retrying()
-            || (self.is_parallel && item.leaves().into_iter().any(has_failed_build))
+    fn is_doubtful(&self, index: usize, item: &ItemResult) -> bool {
+        let may_be_victim = (self.has_lacked_space[index] && item.verdict != Verdict::Valid)
+            || item.leaves().into_iter().any(has_failed_build);
+        item.is_worth_retrying() || (self.is_parallel && may_be_victim)
     }
 }
 

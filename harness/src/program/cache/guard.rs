@@ -15,6 +15,9 @@ use results::run_dir::disk_usage;
 
 pub(super) const USE_EXTENSION: &str = "use";
 
+/// The guards of [`keep_until_exit`].
+static GUARDS: Mutex<BTreeMap<PathBuf, CacheGuard>> = Mutex::new(BTreeMap::new());
+
 /// Keeps a directory in a cache from being deleted. Any number of processes can hold one at once.
 #[derive(Debug)]
 pub(crate) struct CacheGuard {
@@ -40,13 +43,17 @@ impl CacheGuard {
 /// Guards `entry` for the rest of this process. The paths of a cache end up in programs and plans,
 /// which outlive the code that has built them.
 pub(crate) fn keep_until_exit(entry: &Path) -> io::Result<()> {
-    static GUARDS: Mutex<BTreeMap<PathBuf, CacheGuard>> = Mutex::new(BTreeMap::new());
-
     let mut guards = GUARDS.lock().unwrap_or_else(PoisonError::into_inner);
     if !guards.contains_key(entry) {
         guards.insert(entry.to_owned(), CacheGuard::acquire(entry)?);
     }
     Ok(())
+}
+
+/// Undoes [`keep_until_exit`].
+pub(crate) fn release(entry: &Path) {
+    let mut guards = GUARDS.lock().unwrap_or_else(PoisonError::into_inner);
+    guards.remove(entry);
 }
 
 /// An exclusive lock on an unused directory in a cache.

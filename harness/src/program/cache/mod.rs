@@ -21,7 +21,7 @@ use results::store::RetentionPolicy;
 use super::sandbox_policy::{cache_dir, user_cache};
 use entry::{Entry, list_entries};
 use guard::Claim;
-pub(crate) use guard::{CacheGuard, keep_until_exit};
+pub(crate) use guard::{CacheGuard, keep_until_exit, release};
 
 /// The cache of built programs.
 pub(crate) const PROGRAMS_CACHE: &str = "programs";

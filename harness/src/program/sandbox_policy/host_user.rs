@@ -19,7 +19,7 @@ use crate::os::dir_entries;
 use crate::program::Settings;
 
 /// The directory that only root can write to, with all files of these users.
-pub(super) const TOP_DIR: &str = "/var/cache/splitbrain";
+pub(crate) const TOP_DIR: &str = "/var/cache/splitbrain";
 
 /// The subdirectory with a slot for each user, which exists for as long as that is in use.
 const USERS_DIR: &str = "users";
@@ -115,6 +115,12 @@ impl HostUser {
 /// Returns the ID with which programs run, unless it is that of this process.
 pub(crate) fn id(settings: &Settings) -> Option<u32> {
     settings.host_user().map(|user| user.id)
+}
+
+/// Returns whether the submissions that this process grades get users of their own.
+pub(crate) fn is_used(settings: &Settings) -> bool {
+    let layers = settings.layers.unwrap_or_default();
+    !layers.namespaces && layers.can_change_user
 }
 
 /// Returns the settings for a download into shared caches, in which no submission may own a file.

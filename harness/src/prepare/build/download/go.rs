@@ -10,11 +10,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
+use results::run_dir::remove_tree;
 use sandbox::lookup;
 
 use super::go_module::GoModule;
 use super::{Download, Manifests, PendingBuild};
-use crate::program::cache::guarded_cache_dir;
+use crate::program::cache::{self, guarded_cache_dir};
 use crate::program::environment::env_var;
 use crate::program::sandbox_policy::{cache_dir, host_user};
 use crate::program::{Grant, Settings, find_in_path, go_module_cache};
@@ -55,6 +56,20 @@ impl GoCaches {
             guarded_cache_dir(&[BUILD_CACHE, MODULE_CACHE])?;
         }
         Self::open(settings)
+    }
+
+    /// Deletes the caches that Splitbrain owns, which a submission's modules may have filled. No
+    /// worker of this process may be running.
+    pub(crate) fn clear(settings: &Settings) {
+        for name in [BUILD_CACHE, MODULE_CACHE] {
+            if host_user::is_used(settings) {
+                // Files that cannot be deleted only waste space.
+                let _ = remove_tree(&Path::new(host_user::TOP_DIR).join(name));
+            } else if let Some(dir) = cache_dir() {
+                cache::release(&dir.join(name));
+                cache::evict(&dir.join(name));
+            }
+        }
     }
 
     fn open(settings: &Settings) -> Option<Self> {
