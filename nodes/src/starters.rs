@@ -5,7 +5,7 @@
 //! where a line with `{{rpcs}}` is replaced by that list.
 //!
 //! [`LABRPC`] is an adapter rather than an empty node. It wraps a Raft implementation written for
-//! the Go package `labrpc`.
+//! the Go package `labrpc`. [`QUORUM_KV`] is an HTTP server without replication, and its client.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -127,6 +127,20 @@ pub const LABRPC: Language = Language {
         template!("labrpc", "tester1/persister.go", false),
     ],
     readme: include_str!("../starters/labrpc/README.md"),
+};
+
+/// The replica and the client of the suite `quorum-kv`, whose task prescribes Go.
+pub const QUORUM_KV: Language = Language {
+    name: "go",
+    aliases: &[],
+    bin: ".",
+    build: None,
+    files: &[
+        template!("quorum-kv", "peer.go", false),
+        template!("quorum-kv", "client.go", false),
+        template!("quorum-kv", "go.mod", false),
+    ],
+    readme: include_str!("../starters/quorum-kv/README.md"),
 };
 
 const README: &str = include_str!("../starters/README.md");

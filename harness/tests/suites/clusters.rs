@@ -12,9 +12,9 @@ use crate::scenarios::fixture::suite_scenarios;
 
 const SUITES: [&str; 4] = ["quorum-kv", "quorum-kv-http", "gossip-max", "static-files"];
 
-/// Stands in for the shell command of `quorum-kv-overlap`, which the tests replace.
-const OVERLAPPING_CLIENTS: &str =
-    "import os\nif all(os.fork() for _ in range(3)): [os.wait() for _ in range(3)]\n";
+/// The item that examines Go's executables, and its bug. Python programs cannot take their place.
+const GO_ITEM: &str = "standard-library";
+const GO_BUG: &str = "third-party-module";
 
 fn load_suite(name: &str) -> Suite {
     built_in(name).expect("built in").parse().expect("a suite")
@@ -29,11 +29,15 @@ fn load_bugs() -> BTreeMap<String, Vec<(String, String)>> {
 /// Applies `replacements` to the suite's correct Python programs, runs the item `id`, and returns
 /// its verdict.
 fn run_item(env: &TestEnv, suite: &Suite, id: &str, replacements: &[(String, String)]) -> Value {
-    let python = |_: &str| Some(vec!["python3".to_owned(), "main.py".to_owned()]);
-    let (_, text) = suite_scenarios(&suite.name, python)
+    let (_, text) = suite_scenarios(&suite.name, |_| None)
         .into_iter()
         .find(|(item_id, _)| item_id == id)
         .expect("an item");
+    let mut file: toml::Table = text.parse().expect("TOML");
+    for process in file["process"].as_array_mut().expect("processes") {
+        process.as_table_mut().expect("a table").remove("build");
+    }
+    let text = file.to_string();
     env.write("scenario.toml", &text);
 
     let scenario = workloads::load_scenario("scenario.toml", &text).expect("valid");
@@ -51,13 +55,15 @@ fn run_item(env: &TestEnv, suite: &Suite, id: &str, replacements: &[(String, Str
         };
 
         let mut program = env.stdout(&format!("cat {source}"));
-        if id == "races" && dir == "client" {
-            program.insert_str(0, OVERLAPPING_CLIENTS);
-        }
         for (old, new) in replacements {
             program = program.replace(old, new);
         }
         env.write(&format!("work/{dir}/main.py"), &program);
+
+        // This takes the place of the executable that Go would build.
+        let executable = format!("work/{dir}/program.out");
+        env.write(&executable, &format!("#!/usr/bin/env python3\n{program}"));
+        env.assert_succeeds(&format!("chmod +x {executable}"));
     }
 
     let flags = item_flags(suite, id);
@@ -94,7 +100,10 @@ fn every_item_has_a_requirement_and_every_requirement_a_bug() {
         for requirement in &suite.requirements {
             let name = &requirement.bug.as_ref().expect("a bug").name;
             let is_in_zoo = workloads::built_in_bug_names("quorum-kv").any(|bug| bug == name);
-            assert!(bugs.contains_key(name) || is_in_zoo, "{name}");
+            assert!(
+                bugs.contains_key(name) || is_in_zoo || name == GO_BUG,
+                "{name}"
+            );
         }
     }
 }
@@ -107,7 +116,7 @@ fn each_item_passes_the_correct_program_and_catches_its_bugs() {
 
     let mut escaped = Vec::new();
     for suite in sample::at_most(1, SUITES.map(load_suite)) {
-        for item in &suite.items {
+        for item in suite.items.iter().filter(|item| item.id != GO_ITEM) {
             let actual = run_item(&env, &suite, &item.id, &[]);
             assert_eq!(actual, "valid", "{}/{}", suite.name, item.id);
         }
@@ -129,6 +138,67 @@ fn each_item_passes_the_correct_program_and_catches_its_bugs() {
     }
 
     assert_eq!(escaped, [""; 0]);
+}
+
+#[test]
+fn replica_must_not_hold_its_lock_while_it_calls_a_peer() {
+    let env = require!(TestEnv::with_exact_replay());
+    let suite = load_suite("quorum-kv");
+    let run = |replacements| run_item(&env, &suite, "two-coordinators", replacements);
+
+    let bugs = load_bugs();
+    assert_eq!(run(&[]), "valid");
+    assert_eq!(run(&bugs["lock-during-call"]), "invalid");
+}
+
+#[test]
+fn only_a_third_party_module_breaks_the_standard_library_rule() {
+    let env = require!(TestEnv::with_tools(&["go"]));
+    env.assert_succeeds("cp -RL $ROOT/nodes/programs/quorum-go work");
+    let manifest = "module example.com/client
+go 1.18
+require (
+example.com/own v1.0.0
+example.com/theirs v1.2.3
+)
+replace example.com/own => ../own";
+    let vendored = "# example.com/own v1.0.0 => ../own
+## explicit
+example.com/own
+# example.com/theirs v1.2.3
+## explicit
+example.com/theirs
+# example.com/own => ../own
+";
+    let imports = r#"package main
+import (_ "example.com/client/inner"; _ "example.com/own"; _ "example.com/theirs")"#;
+    for (name, text) in [
+        ("go.mod", manifest),
+        ("imports.go", imports),
+        ("inner/inner.go", "package inner"),
+        ("vendor/modules.txt", vendored),
+        ("vendor/example.com/own/own.go", "package own"),
+        ("vendor/example.com/theirs/theirs.go", "package theirs"),
+    ] {
+        env.write(&format!("work/client/{name}"), text);
+    }
+
+    let grade = env.run_json(&format!("grade quorum-kv --item {GO_ITEM} --dir work"));
+
+    assert_eq!(grade["points"], 0, "{grade:#}");
+    let note = grade["items"][0]["note"].as_str().expect("a note");
+    assert!(note.contains("example.com/theirs v1.2.3"), "{note}");
+    assert!(!note.contains("example.com/own"), "{note}");
+    assert!(!note.contains("example.com/client"), "{note}");
+}
+
+#[test]
+fn quorum_starter_builds_and_fails_for_lack_of_replication() {
+    let env = require!(TestEnv::with_tools(&["go"]));
+    env.assert_succeeds("splitbrain new go quorum-kv mine");
+
+    let args = "quorum-kv --item peer2-left-out --dir mine";
+    assert_no_points(&env, args, &["no-traffic"]);
 }
 
 /// Asserts that a grade has no points, because of one of `anomalies`.

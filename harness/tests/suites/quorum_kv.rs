@@ -7,6 +7,10 @@ use crate::scenarios::fixture::{ClusterFixture, suite_scenarios};
 /// Returns the ID and the scenario of each item, with the reference programs and an optional bug.
 fn items(bug: Option<&str>) -> Vec<(String, String)> {
     suite_scenarios("quorum-kv", |name| {
+        if name == "modules" {
+            return None;
+        }
+
         let mut command = vec![binary(), "node"];
         if name.contains("client") {
             command.push("quorum-client");

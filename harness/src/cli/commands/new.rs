@@ -14,6 +14,9 @@ use crate::cli::output::{Output, cannot_create};
 use crate::cli::{FatalError, workload};
 use crate::program::Settings;
 
+/// The suite whose starter is a replica and a client.
+const QUORUM_SUITE: &str = "quorum-kv";
+
 /// Runs `splitbrain new`. Writes the starter files and prints the next steps.
 pub(crate) fn run(
     language: &str,
@@ -25,6 +28,9 @@ pub(crate) fn run(
     let language = find_language(language)?;
     if workload == "model" {
         return write_model(language, dir.unwrap_or(Path::new("")), output);
+    }
+    if workload == QUORUM_SUITE {
+        return write_quorum(language, dir.unwrap_or(Path::new(workload)), output);
     }
     if let Some(files) = server_files(workload) {
         return write_server(language, &files, dir.unwrap_or(Path::new(workload)), output);
@@ -82,26 +88,12 @@ fn write_node(
         messages: &workload::format_messages(workload, output),
         description: &workload::format_spec(workload, output),
     };
-    let mut files = match starters::write(language, &workload_arg, docs, dir) {
-        Ok(files) => files,
-        Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => {
-            let message = format!("{error}. No files were written. Choose another directory.");
-            return Err(FatalError::new(Exit::CannotCreate, message));
-        }
-        Err(error) => return Err(cannot_create(dir, &error)),
-    };
+    let mut files = write_starter(language, &workload_arg, docs, dir)?;
     if let Some(name) = file_name {
         files.extend(copy_workload(Path::new(name_or_path), &dir.join(name))?);
     }
 
-    let mut text = String::new();
-    for file in files {
-        text += &format!("{}\n", file.display());
-    }
-    output.print(&text)?;
-
-    output.info("\nNext steps:");
-    output.info(&format!("  cd {}", dir.display()));
+    announce(&files, dir, output)?;
     if let Some(build) = language.build {
         output.info(&format!("  {build}"));
     }
@@ -115,6 +107,64 @@ fn write_node(
 
     output.info(&format!("  {command}"));
     Ok(Exit::Valid)
+}
+
+/// Writes the replica and the client of the quorum exercise.
+fn write_quorum(
+    language: &starters::Language,
+    dir: &Path,
+    output: &Output,
+) -> Result<Exit, FatalError> {
+    let starter = &starters::QUORUM_KV;
+    if language.name != starter.name {
+        return Err(FatalError::usage(format!(
+            "the exercise {QUORUM_SUITE} is in Go: use `splitbrain new go {QUORUM_SUITE}`"
+        )));
+    }
+
+    let suite = workloads::suite::built_in(QUORUM_SUITE).expect("the suite is built in");
+    let suite = suite.parse().expect("built-in suites are valid");
+    let docs = WorkloadDocs {
+        messages: "",
+        description: &suite.notes.unwrap_or_default(),
+    };
+    let files = write_starter(starter, QUORUM_SUITE, docs, dir)?;
+
+    announce(&files, dir, output)?;
+    output.info(&format!(
+        "  splitbrain grade {QUORUM_SUITE} --dir {}",
+        starter.bin
+    ));
+    Ok(Exit::Valid)
+}
+
+/// Writes the files of a starter, and returns their paths.
+fn write_starter(
+    starter: &starters::Language,
+    workload: &str,
+    docs: WorkloadDocs<'_>,
+    dir: &Path,
+) -> Result<Vec<PathBuf>, FatalError> {
+    starters::write(starter, workload, docs, dir).map_err(|error| {
+        if error.kind() != std::io::ErrorKind::AlreadyExists {
+            return cannot_create(dir, &error);
+        }
+        let message = format!("{error}. No files were written. Choose another directory.");
+        FatalError::new(Exit::CannotCreate, message)
+    })
+}
+
+/// Prints the new files, and the first of the next steps.
+fn announce(files: &[PathBuf], dir: &Path, output: &Output) -> Result<(), FatalError> {
+    let mut text = String::new();
+    for file in files {
+        text += &format!("{}\n", file.display());
+    }
+    output.print(&text)?;
+
+    output.info("\nNext steps:");
+    output.info(&format!("  cd {}", dir.display()));
+    Ok(())
 }
 
 /// Copies a workload file to `copy`, and its custom model if that is a file in the same directory.
