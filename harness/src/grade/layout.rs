@@ -93,8 +93,10 @@ impl SubmissionLayout {
 
     /// Returns whether the items of the suite may run different programs of a submission.
     pub(crate) fn has_item_programs(&self, workspace: &Workspace, options: &BuildOptions) -> bool {
-        let has_choices =
-            self.has_challenges || options.has_placeholder() || !workspace.file.program.is_empty();
+        let has_choices = self.has_challenges
+            || options.has_placeholder()
+            || !options.item_patterns.is_empty()
+            || !workspace.file.program.is_empty();
         has_choices && self.needs_program(&workspace.root)
     }
 

@@ -1,6 +1,7 @@
 //! Tries a program on a few requests, to find out whether it implements a workload.
 
 use checker::Verdict;
+use results::document::NodeReport;
 use serde_json::Value;
 use workloads::event::{NodeEvent, NodeEventKind};
 use workloads::options::Concurrency;
@@ -8,7 +9,7 @@ use workloads::random::Seed;
 use workloads::{Event, RunOptions, Workload};
 
 use crate::prepare::{PrepareError, PrepareErrorKind};
-use crate::program::diagnose::Lack;
+use crate::program::diagnose::{CrashInfo, Lack};
 use crate::program::{Program, Settings};
 use crate::run::{RunLocation, RunRequest, run};
 use crate::supervisor::ClockMode;
@@ -26,6 +27,18 @@ pub(super) enum ProbeResult {
     Passed,
 }
 
+/// The outcome of one probe.
+#[derive(Clone)]
+pub(super) struct ProbeOutcome {
+    pub(super) result: ProbeResult,
+    /// The subcommand that the program needed.
+    pub(super) subcommand: Option<String>,
+    /// Whether it exited before `init` without crashing, as a program does after a usage error.
+    pub(super) has_declined: bool,
+    /// The summary of the run, or the error of the build.
+    pub(super) summary: String,
+}
+
 /// The settings of probes.
 #[derive(Clone, Copy)]
 pub(super) struct Prober {
@@ -40,7 +53,7 @@ impl Prober {
         program: &Program,
         workload: &Workload,
         settings: &Settings,
-    ) -> Result<ProbeResult, PrepareError> {
+    ) -> Result<ProbeOutcome, PrepareError> {
         let machine_error =
             |message: String| PrepareError::new(PrepareErrorKind::MachineFailed, message);
         let dir = tempfile::tempdir().map_err(|error| machine_error(error.to_string()))?;
@@ -94,16 +107,27 @@ impl Prober {
         }
 
         let op_counts = &document.stats.by_f;
-        if !is_ready {
-            Ok(ProbeResult::NotStarted)
+        let result = if !is_ready {
+            ProbeResult::NotStarted
         } else if op_counts.is_empty() || op_counts.values().any(|counts| counts.ok == 0) {
-            Ok(ProbeResult::Started)
+            ProbeResult::Started
         } else if document.verdict == Verdict::Valid {
-            Ok(ProbeResult::Passed)
+            ProbeResult::Passed
         } else {
-            Ok(ProbeResult::Responded)
-        }
+            ProbeResult::Responded
+        };
+        Ok(ProbeOutcome {
+            result,
+            subcommand: None,
+            has_declined: !is_ready && document.nodes.iter().any(has_exited_without_crash),
+            summary: document.summary,
+        })
     }
+}
+
+fn has_exited_without_crash(node: &NodeReport) -> bool {
+    let has_exit_code = node.exit.is_some_and(|exit| exit.code.is_some());
+    has_exit_code && CrashInfo::from_stderr(&node.stderr_tail).is_none()
 }
 
 /// Returns text that the sources of any attempt at `workload` contain: the type of a request in

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use super::bundle::Bundle;
 use super::entry_point;
 use super::error::PrepareError;
 use super::project::{Project, SourceFile};
@@ -47,13 +48,29 @@ impl Candidates {
     /// underscores are ignored, so that `add_ok` finds `AddOk`.
     #[must_use]
     pub fn mentions(&self, entry: &Path, words: &[String]) -> bool {
-        let normalize = |text: &str| text.to_lowercase().replace('_', "").replace('\'', "\"");
         self.project
             .files
             .iter()
             .filter(|file| self.may_use(entry, file))
-            .map(|file| normalize(&file.text))
-            .any(|text| words.iter().any(|word| text.contains(&normalize(word))))
+            .any(|file| contains_any(file, words))
+    }
+
+    /// Like [`Self::mentions`], but ignores modules, which other programs may share.
+    #[must_use]
+    pub fn mentions_directly(&self, entry: &Path, words: &[String]) -> bool {
+        self.files
+            .iter()
+            .any(|file| file.path == entry && contains_any(file, words))
+    }
+
+    /// Returns a sign that the program at `entry` is not the student's.
+    #[must_use]
+    pub fn find_bundle(
+        &self,
+        entry: &Path,
+        names_exercise: &dyn Fn(&Path) -> bool,
+    ) -> Option<Bundle> {
+        Bundle::detect(&self.project, entry, names_exercise)
     }
 
     /// Returns whether `file` may be part of the program at `entry`.
@@ -79,4 +96,10 @@ impl Candidates {
         let has_gap = self.files.is_empty() || self.project.unsupported.is_some();
         has_gap.then(|| entry_point::no_program_error(&self.project))
     }
+}
+
+fn contains_any(file: &SourceFile, words: &[String]) -> bool {
+    let normalize = |text: &str| text.to_lowercase().replace('_', "").replace('\'', "\"");
+    let text = normalize(&file.text);
+    words.iter().any(|word| text.contains(&normalize(word)))
 }

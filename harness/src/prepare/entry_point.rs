@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use checker::formatting::format_truncated_list;
 use walkdir::{DirEntry, WalkDir};
 
+use super::bundle::Bundle;
 use super::error::{PrepareError, PrepareErrorKind};
 use super::language::Language;
 use super::pattern::PathPattern;
@@ -29,7 +30,18 @@ pub(super) fn find<'a>(
     project: &'a Project,
     exercise: &str,
 ) -> Result<&'a SourceFile, PrepareError> {
-    choose(project, plausible_files(project, Some(exercise)), exercise)
+    let candidates = plausible_files(project, Some(exercise));
+    let entry = choose(project, candidates.clone(), exercise)?;
+
+    let is_bundled = |file: &SourceFile| {
+        Bundle::detect(project, &file.path, &|path| has_exercise_in(path, exercise)).is_some()
+    };
+    if is_bundled(entry)
+        && let Some(rival) = candidates.iter().find(|file| !is_bundled(file))
+    {
+        return Err(ambiguous_error(&[rival, entry]));
+    }
+    Ok(entry)
 }
 
 /// Returns the most likely entry point among `candidates`.
@@ -43,12 +55,9 @@ pub(super) fn choose<'a>(
         Language::Rust => project.find_manifest(&file.path, "Cargo.toml").is_some(),
         _ => false,
     };
-    let has_exercise_in_path = |file: &SourceFile| {
-        let path = file.path.with_extension("");
-        path.iter()
-            .any(|name| is_named(&name.to_string_lossy(), exercise))
-    };
-    narrow(&mut candidates, &has_exercise_in_path);
+    narrow(&mut candidates, &|file| {
+        has_exercise_in(&file.path, exercise)
+    });
     narrow(&mut candidates, &|file| is_declared(project, file));
     narrow(&mut candidates, &SourceFile::is_launcher);
     narrow(&mut candidates, &has_manifest);
@@ -248,6 +257,13 @@ fn narrow(candidates: &mut Vec<&SourceFile>, rule: &dyn Fn(&SourceFile) -> bool)
         candidates.retain(|file| rule(file));
     }
     is_useful
+}
+
+/// Returns whether any component of `path` is named after the exercise.
+fn has_exercise_in(path: &Path, exercise: &str) -> bool {
+    path.with_extension("")
+        .iter()
+        .any(|name| is_named(&name.to_string_lossy(), exercise))
 }
 
 /// Returns whether `name` contains the last word of the exercise, as `4_Counter` does for

@@ -10,6 +10,7 @@
 //! - `roles`: turns one program per role into one directory per node.
 //! - `language`, `project`, `entry_point`, `pattern`: classify the files and choose the one to run.
 //! - `candidates`, `project_file`: the programs of a project with several, and its own choice.
+//! - `bundle`: the signs that a program is not the student's.
 //! - `recipe`, `python`: the build command and the command line for each language.
 //! - `workspace`, `options`, `failure`: a staged copy, its builds, and why they fail.
 //! - `kept_copy`: the archive of that copy, which a class keeps for replays.
@@ -27,6 +28,7 @@
 
 mod archive;
 pub(crate) mod build;
+mod bundle;
 mod candidates;
 mod control;
 mod copy;
@@ -64,6 +66,7 @@ use crate::program::fingerprint::Fingerprint;
 use crate::program::sandbox_policy::{is_shared, submission_root};
 use crate::program::{Program, Settings, join_entry, split_entry};
 pub use archive::is_archive;
+pub use bundle::Bundle;
 pub use candidates::Candidates;
 pub(crate) use control::Runtime;
 pub(crate) use copy::{copy_project, copy_tree};

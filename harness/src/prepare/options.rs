@@ -1,5 +1,6 @@
 //! The flags `--program`, `--build` and `--build-limit`.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
@@ -22,6 +23,10 @@ pub struct BuildOptions {
     /// A glob for the program inside each submission, such as '{item}/*.py' [default: detect it]
     #[arg(long = "program", value_name = "PATTERN", value_parser = parse_pattern)]
     pub pattern: Option<String>,
+
+    /// The globs that `--overrides` gives for items, workloads or suites. They outrank `pattern`.
+    #[arg(skip)]
+    pub(crate) item_patterns: BTreeMap<String, String>,
 
     /// Shell command that builds each submission. It runs in a copy of the submission.
     /// Go, Rust, Java, C and C++ programs are built automatically.
@@ -58,6 +63,7 @@ impl Default for BuildOptions {
     fn default() -> Self {
         Self {
             pattern: None,
+            item_patterns: BTreeMap::new(),
             build: None,
             build_limit: DEFAULT_BUILD_LIMIT_S,
             detects_races: false,

@@ -13,6 +13,7 @@ use sandbox::lookup;
 use serde_json::Value;
 use walkdir::DirEntry;
 
+use super::bundle::is_project_document;
 use super::language::{Language, has_extension};
 use super::upload::{MAX_ENTRIES, walk};
 
@@ -51,6 +52,8 @@ pub(super) struct Project {
     pub(super) unsupported: Option<PathBuf>,
     /// The directories that contain C or C++ headers.
     pub(super) header_dirs: BTreeSet<PathBuf>,
+    /// The directories that contain a README or a license.
+    pub(super) documented_dirs: BTreeSet<PathBuf>,
     /// The stems of all files.
     stems: BTreeSet<String>,
     /// The names of the directories that contain them.
@@ -83,6 +86,7 @@ impl Project {
             declared: Vec::new(),
             unsupported: None,
             header_dirs: BTreeSet::new(),
+            documented_dirs: BTreeSet::new(),
             stems: BTreeSet::new(),
             dir_names: BTreeSet::new(),
         };
@@ -95,6 +99,11 @@ impl Project {
                 && let Some(dir) = path.parent()
             {
                 project.header_dirs.insert(dir.to_owned());
+            }
+            if is_project_document(path)
+                && let Some(dir) = path.parent()
+            {
+                project.documented_dirs.insert(dir.to_owned());
             }
 
             let is_full = project.files.len() + project.declared.len() >= MAX_FILES

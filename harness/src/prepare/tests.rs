@@ -105,6 +105,12 @@ fn first_file_is_the_entry_point() {
             ("Cargo.toml", ""),
         ],
         &[("broken.go", "package main")],
+        &[("main.py", READS), ("demo/a.py", READS)],
+        &[
+            ("counter/a.py", READS),
+            ("counter/README.md", ""),
+            ("b.py", READS),
+        ],
     ];
 
     for files in projects {
@@ -153,6 +159,18 @@ fn doubtful_projects_are_left_to_the_teacher() {
     let projects: &[(Files<'_>, _)] = &[
         (&[("a.py", READS), ("b.py", READS)], AmbiguousProgram),
         (&[("a/main.go", GO), ("b/main.go", GO)], AmbiguousProgram),
+        (
+            &[("a.py", READS), ("demo/counter.py", READS)],
+            AmbiguousProgram,
+        ),
+        (
+            &[
+                ("main.go", GO),
+                ("x/counter/main.go", GO),
+                ("x/LICENSE", ""),
+            ],
+            AmbiguousProgram,
+        ),
         (&[("Main.hs", ""), ("make.sh", "ghc Main.hs")], NoProgram),
         (&[("report.pdf", "")], NoProgram),
     ];

@@ -16,6 +16,14 @@ for m in map(json.loads, sys.stdin):
     print(json.dumps({"src": m["dest"], "dest": m["src"], "body": body}), flush=True)
 "#;
 
+/// A node that responds only to `init`.
+const IDLE: &str = r#"import json, sys
+m = json.loads(input())
+body = {"type": "init_ok", "in_reply_to": m["body"]["msg_id"]}
+print(json.dumps({"src": m["dest"], "dest": m["src"], "body": body}), flush=True)
+sys.stdin.read()
+"#;
+
 fn write_repository(env: &TestEnv, dir: &str, files: &[(&str, &str)]) {
     for (name, text) in files {
         env.write(&format!("{dir}/{name}"), text);
@@ -144,6 +152,107 @@ else:
         env.stdout("cut -d, -f2 p.csv | paste -sd,"),
         "points,10,10,10,5,5,5\n"
     );
+}
+
+#[test]
+fn program_that_may_need_a_setting_is_not_graded_until_it_is_named() {
+    let env = require!(TestEnv::new());
+    let needs_flag =
+        format!("import sys\nif '--mode' not in sys.argv: sys.exit('no mode')\n{BROADCAST}");
+    let needs_variable =
+        format!("import os\nif 'MODE' not in os.environ: exit(exec({IDLE:?}))\n{BROADCAST}");
+    let unrelated_tool = "import sys\nprint(len(sys.stdin.read(int(sys.argv[2]))))";
+    for (name, text) in [
+        ("flag", &*needs_flag),
+        ("tool", unrelated_tool),
+        ("variable", &needs_variable),
+    ] {
+        let files = [("echo.py", ECHO), ("server.py", text)];
+        write_repository(&env, &format!("class/{name}"), &files);
+    }
+
+    let class = env.run_json("grade gossip-glomers --item 3a --item 1 --all class");
+
+    let grades = [0, 1, 2].map(|index| &class["submissions"][index]["grade"]);
+    let doubtful = "echo.py, ambiguous-program";
+    assert_eq!(
+        grades.map(describe),
+        [doubtful, "echo.py, not-attempted", doubtful]
+    );
+    let note = grades[0]["items"][1]["note"].as_str().expect("a note");
+    assert!(note.contains("no mode"), "{note}");
+
+    let line = r#"program.3a = "server.py""#;
+    assert!(note.contains(line), "{note}");
+
+    env.write("fix.toml", &format!("[flag]\n{line}\nargs = ['--mode']"));
+    env.assert_succeeds("rm -r class/tool class/variable");
+    assert_eq!(
+        grade_class(&env, "--item 3a --overrides fix.toml"),
+        ["echo.py, server.py"]
+    );
+}
+
+#[test]
+fn only_program_is_in_doubt_after_a_usage_error_but_not_after_a_crash() {
+    let env = require!(TestEnv::new());
+    for (name, start) in [("crash", "1 / 0"), ("usage", "exit('usage: --mode MODE')")] {
+        let text = format!("{start}\n{ECHO}# echo_ok");
+        env.write(&format!("class/{name}/server.py"), &text);
+    }
+
+    let rows = grade_class(&env, "");
+
+    assert!(rows[0].starts_with("server.py "), "{}", rows[0]);
+    assert_eq!(rows[1], "ambiguous-program");
+}
+
+#[test]
+fn programs_that_came_with_the_course_earn_no_points() {
+    let env = require!(TestEnv::new());
+    let echo = format!("{ECHO}\n# echo_ok");
+    let runner = "print('maelstrom test -w', 'broadcast')";
+    let repositories: [&[_]; 5] = [
+        &[
+            ("src/main.py", &*echo),
+            ("demo/python/broadcast.py", BROADCAST),
+            ("demo/python/echo.py", ECHO),
+        ],
+        &[
+            ("echo.py", ECHO),
+            ("handout/README.md", ""),
+            ("handout/broadcast.py", BROADCAST),
+        ],
+        // The others are the student's own work.
+        &[
+            ("demo/echo.py", ECHO),
+            ("demo/broadcast.py", BROADCAST),
+            ("plot.py", "import sys\nsys.stdin"),
+        ],
+        &[
+            ("run.py", runner),
+            ("src/README.md", ""),
+            ("src/echo.py", ECHO),
+            ("src/broadcast.py", BROADCAST),
+        ],
+        &[
+            ("echo.py", ECHO),
+            ("part3/README.md", ""),
+            ("part3/broadcast.py", BROADCAST),
+        ],
+    ];
+    for (number, files) in repositories.iter().enumerate() {
+        write_repository(&env, &format!("class/{number}"), files);
+    }
+
+    let expected = [
+        "src/main.py, ambiguous-program",
+        "echo.py, ambiguous-program",
+        "demo/echo.py, demo/broadcast.py",
+        "src/echo.py, src/broadcast.py",
+        "echo.py, part3/broadcast.py",
+    ];
+    assert_eq!(grade_class(&env, "--item 3a"), expected);
 }
 
 #[test]

@@ -63,10 +63,18 @@ pub(super) struct RosterEntry {
 /// One table of the `--overrides` file.
 #[derive(Deserialize, JsonSchema)]
 struct Override {
-    program: Option<String>,
+    program: Option<Patterns>,
     build: Option<String>,
     #[serde(default)]
     args: Vec<String>,
+}
+
+/// One glob for all items, or a table like that of `splitbrain.toml`.
+#[derive(Deserialize, JsonSchema)]
+#[serde(untagged)]
+enum Patterns {
+    Shared(String),
+    ByItem(BTreeMap<String, String>),
 }
 
 impl Roster {
@@ -196,16 +204,20 @@ fn override_entries(
             cursor.error(&name, unknown_name_message("submission", &name, known));
             continue;
         };
-        if let Some(pattern) = &table.program
-            && let Err(error) = PathPattern::new(pattern)
-        {
-            cursor.error(&name, format!("`program` of {name}: {error}"));
+
+        let options = &mut entry.options;
+        match table.program {
+            Some(Patterns::Shared(pattern)) => options.pattern = Some(pattern),
+            Some(Patterns::ByItem(patterns)) => options.item_patterns = patterns,
+            None => {}
+        }
+        for pattern in options.pattern.iter().chain(options.item_patterns.values()) {
+            if let Err(error) = PathPattern::new(pattern) {
+                cursor.error(&name, format!("`program` of {name}: {error}"));
+            }
         }
 
         entry.args = table.args;
-        if table.program.is_some() {
-            entry.options.pattern = table.program;
-        }
         if table.build.is_some() {
             entry.options.build = table.build;
         }

@@ -15,6 +15,8 @@ use regex::Regex;
 
 use super::{Item, ItemKind, RunItem};
 use crate::loader::registry::workload_names;
+use crate::loader::scenarios::resolve_workload;
+use crate::workload::Workload;
 
 /// Matches a number, or a word in any of the usual case styles.
 static WORD: LazyLock<Regex> =
@@ -86,6 +88,22 @@ impl Challenges {
         self.0
             .iter()
             .any(|challenge| self.compare(path, &challenge.workload) == PathMatch::Named)
+    }
+
+    /// Returns whether `path` names any of the workloads, or has the number of an item.
+    #[must_use]
+    pub fn is_named_or_numbered(&self, path: &Path) -> bool {
+        self.0
+            .iter()
+            .any(|challenge| self.compare(path, &challenge.workload) != PathMatch::Unnamed)
+    }
+
+    /// Returns the workload of each item, even of those that the user has not selected.
+    pub fn workloads(&self) -> impl Iterator<Item = &Workload> {
+        self.0
+            .iter()
+            .filter_map(|challenge| resolve_workload(&challenge.run.options).ok())
+            .map(AsRef::as_ref)
     }
 
     /// Compares `path` with `workload`. The deepest component that names a workload decides.

@@ -1,5 +1,7 @@
 //! Finds the program of one item in a project: by a pattern, by its name, or else by probing.
 
+mod doubt;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -8,27 +10,30 @@ use workloads::options::unknown_name_message;
 use workloads::suite::{BUILT_IN, Item, ItemKind, PathMatch, Suite};
 use workloads::{Workload, built_in_workloads, resolve_workload, workload_names};
 
-use super::probe::{ProbeResult, Prober, keywords, subcommands};
+use super::probe::{ProbeOutcome, ProbeResult, Prober, keywords, subcommands};
 use crate::prepare::build::wall_limit_of_command;
 use crate::prepare::{
     BuildOptions, Candidates, PrepareError, PrepareErrorKind, ProjectFile, Recipe, Workspace,
 };
 use crate::program::{Program, fill_placeholders, has_placeholder};
+use doubt::{Doubt, is_unassigned};
 
 /// Maximum number of programs with equally good names that are built and probed for one workload.
 const MAX_PROBED: usize = 30;
 /// The real time for all probes of a project, in addition to that of one build.
 const BASE_PROBE_TIME: Duration = Duration::from_secs(120);
 
-/// The result of probing a program, and the subcommand that it needed.
-#[derive(Clone)]
-struct ProbeOutcome {
-    result: ProbeResult,
-    subcommand: Option<String>,
-}
-
 /// The programs that are attempts at one workload, by entry point.
 type Attempts = BTreeMap<PathBuf, ProbeOutcome>;
+
+/// The item whose program is being searched for by probing.
+#[derive(Clone, Copy)]
+struct Search<'a> {
+    suite: &'a Suite,
+    item: &'a Item,
+    workload: &'a Workload,
+    prober: Prober,
+}
 
 /// The programs of one project, and all that has been learned about them.
 pub(crate) struct Finder<'a> {
@@ -78,9 +83,9 @@ impl<'a> Finder<'a> {
             return self.workspace.detect(&suite.name, self.options).map(Some);
         }
 
-        let named_paths = self.paths(suite, workload, PathMatch::Named);
+        let named_paths = filter_paths(self.candidates.paths(), suite, workload, PathMatch::Named);
         match select_stage(suite, item, &named_paths)[..] {
-            [only_path] => self
+            [only_path] if !self.find_bundles(suite).contains_key(only_path) => self
                 .candidates
                 .choose(&[only_path], &self.workspace.settings)
                 .map(Some),
@@ -113,30 +118,24 @@ impl<'a> Finder<'a> {
         Err(PrepareError::not_attempted(&reason))
     }
 
-    /// Returns the glob from `--program`, or else from the project's own file.
+    /// Returns the glob from `--overrides`, from `--program`, or else from the project's own file.
     fn find_pattern(&self, suite: &Suite, item: &Item) -> Result<Option<&'a String>, PrepareError> {
+        let overrides = &self.options.item_patterns;
         let table = &self.workspace.file.program;
-        let known_keys = program_keys(suite);
-        if let Some(key) = table.keys().find(|key| !known_keys.contains(&key.as_str())) {
-            let message = unknown_name_message("item", key, known_keys.into_iter());
+        if let Some(message) = describe_unknown_key(overrides, suite) {
+            let message = format!("invalid `program` in --overrides: {message}");
+            return Err(PrepareError::new(PrepareErrorKind::NoProgram, message));
+        }
+        if let Some(message) = describe_unknown_key(table, suite) {
             return Err(ProjectFile::error(&message));
         }
 
-        if let Some(pattern) = &self.options.pattern {
-            return Ok(Some(pattern));
-        }
         let [id, short_id] = item.labels();
         let keys = [id, short_id, suite.workload_name(item), &suite.name];
-        Ok(keys.into_iter().find_map(|key| table.get(key)))
-    }
-
-    fn paths(&self, suite: &Suite, workload: &str, relation: PathMatch) -> Vec<PathBuf> {
-        let is_wanted = |path: &&Path| suite.challenges.compare(path, workload) == relation;
-        self.candidates
-            .paths()
-            .filter(is_wanted)
-            .map(Path::to_owned)
-            .collect()
+        let look_up = |table: &'a BTreeMap<_, _>| keys.into_iter().find_map(|key| table.get(key));
+        Ok(look_up(overrides)
+            .or(self.options.pattern.as_ref())
+            .or_else(|| look_up(table)))
     }
 
     /// Returns whether the project is known to be an attempt at `suite`, from its names alone.
@@ -155,7 +154,6 @@ impl<'a> Finder<'a> {
         item: &Item,
         prober: Prober,
     ) -> Result<(Recipe, Option<String>), PrepareError> {
-        use PathMatch::{Named, Numbered, Other, Unnamed};
         if let Some(recipe) = self.find_by_name(suite, item)? {
             return Ok((recipe, None));
         }
@@ -164,11 +162,51 @@ impl<'a> Finder<'a> {
             unreachable!("challenges are runs")
         };
         let workload = resolve_workload(&run.options).expect("the suite has loaded the workload");
+        let search = Search {
+            suite,
+            item,
+            workload,
+            prober,
+        };
+        let bundled = self.find_bundled_programs(search).await?;
+        let mut own_paths = Vec::from_iter(self.candidates.paths().map(Path::to_owned));
+        own_paths.retain(|path| !bundled.contains(path));
+
+        if let Some(found) = self.search(search, &own_paths).await? {
+            return Ok(found);
+        }
+        if let Some((path, error)) = self.find_unusable_program(search, &own_paths) {
+            return Err(Doubt::Unusable(error).to_error(item, path));
+        }
+        if let Some((recipe, _)) = self.search(search, &bundled).await? {
+            return Err(Doubt::Bundled.to_error(item, &recipe.entry));
+        }
+        if let Some(error) = self.candidates.find_gap() {
+            return Err(error);
+        }
+        let reason = "found no program for this item. You can name one in splitbrain.toml.";
+        Err(PrepareError::not_attempted(reason))
+    }
+
+    /// Chooses among `candidates` by probing, and prefers those with better names.
+    async fn search(
+        &mut self,
+        search: Search<'_>,
+        candidates: &[PathBuf],
+    ) -> Result<Option<(Recipe, Option<String>)>, PrepareError> {
+        use PathMatch::{Named, Numbered, Other, Unnamed};
+        let Search {
+            suite,
+            item,
+            workload,
+            prober,
+        } = search;
         let words = keywords(workload);
 
         let mut is_truncated = false;
         for relation in [Named, Numbered, Unnamed, Other] {
-            let mut paths = self.paths(suite, &run.options.workload, relation);
+            let candidates = candidates.iter().map(PathBuf::as_path);
+            let mut paths = filter_paths(candidates, suite, suite.workload_name(item), relation);
             is_truncated |= paths.len() > MAX_PROBED;
             paths.truncate(MAX_PROBED);
 
@@ -176,9 +214,9 @@ impl<'a> Finder<'a> {
                 .find_attempts(paths, relation, workload, &words, prober)
                 .await?;
             let stage_paths = select_stage(suite, item, attempts.keys());
-            if let Some(recipe) = self.choose_best(stage_paths, &attempts, relation)? {
+            if let Some(recipe) = self.choose_best(item, stage_paths, &attempts, relation)? {
                 let subcommand = attempts[&recipe.entry].subcommand.clone();
-                return Ok((recipe, subcommand));
+                return Ok(Some((recipe, subcommand)));
             }
         }
 
@@ -191,11 +229,7 @@ impl<'a> Finder<'a> {
                 reason,
             ));
         }
-        if let Some(error) = self.candidates.find_gap() {
-            return Err(error);
-        }
-        let reason = "found no program for this item. You can name one in splitbrain.toml.";
-        Err(PrepareError::not_attempted(reason))
+        Ok(None)
     }
 
     /// Probes the programs at `paths`, and returns those that are attempts at `workload`. `words`
@@ -217,7 +251,8 @@ impl<'a> Finder<'a> {
             }
 
             let outcome = self.probe(&path, workload, prober).await?;
-            if !is_attempt(relation, outcome.result, is_mentioned, is_alone) {
+            let may_lack_setting = outcome.has_declined && is_mentioned && is_unassigned(relation);
+            if may_lack_setting || !is_attempt(relation, outcome.result, is_mentioned, is_alone) {
                 continue;
             }
 
@@ -233,6 +268,7 @@ impl<'a> Finder<'a> {
     /// Chooses among the `paths` whose probes got furthest. Returns `None` if there are no paths.
     fn choose_best(
         &self,
+        item: &Item,
         mut paths: Vec<&Path>,
         attempts: &Attempts,
         relation: PathMatch,
@@ -258,7 +294,9 @@ impl<'a> Finder<'a> {
                 .choose(&[latest], &self.workspace.settings)
                 .map(Some);
         }
-        choice.map(Some)
+        choice
+            .map(Some)
+            .map_err(|error| Doubt::Tied(&error).to_error(item, paths[0]))
     }
 
     /// Returns whether a program passes another of Maelstrom's workloads that has the same request
@@ -320,32 +358,36 @@ impl<'a> Finder<'a> {
         prober: Prober,
     ) -> Result<ProbeOutcome, PrepareError> {
         let recipe = self.candidates.choose(&[path], &self.workspace.settings)?;
-        let Ok(built_program) = self.build(&recipe).await else {
-            return Ok(ProbeOutcome {
-                result: ProbeResult::NotBuilt,
-                subcommand: None,
-            });
+        let mut program = match self.build(&recipe).await {
+            Ok(program) => program.for_item("", &workload.name),
+            Err(error) => {
+                return Ok(ProbeOutcome {
+                    result: ProbeResult::NotBuilt,
+                    subcommand: None,
+                    has_declined: false,
+                    summary: error.message,
+                });
+            }
         };
 
-        // Try the program without a subcommand first.
-        let mut choices = vec![None];
-        choices.extend(subcommands(workload).into_iter().map(Some));
-        for subcommand in choices {
-            let mut program = built_program.for_item("", &workload.name);
-            if let Some(subcommand) = &subcommand {
-                program.args.push(subcommand.clone());
-            }
-            let result = prober
-                .probe(&program, workload, &self.workspace.settings)
-                .await?;
-            if result > ProbeResult::NotStarted {
-                return Ok(ProbeOutcome { result, subcommand });
+        let settings = &self.workspace.settings;
+        let plain_outcome = prober.probe(&program, workload, settings).await?;
+        if plain_outcome.result > ProbeResult::NotStarted {
+            return Ok(plain_outcome);
+        }
+
+        for subcommand in subcommands(workload) {
+            program.args.push(subcommand);
+            let outcome = prober.probe(&program, workload, settings).await?;
+            let subcommand = program.args.pop();
+            if outcome.result > ProbeResult::NotStarted {
+                return Ok(ProbeOutcome {
+                    subcommand,
+                    ..outcome
+                });
             }
         }
-        Ok(ProbeOutcome {
-            result: ProbeResult::NotStarted,
-            subcommand: None,
-        })
+        Ok(plain_outcome)
     }
 
     /// Builds a program, or returns the result of its earlier build.
@@ -358,6 +400,28 @@ impl<'a> Finder<'a> {
         program.push_args(self.args);
         Ok(program)
     }
+}
+
+/// Returns those of `paths` that have this `relation` to `workload`.
+fn filter_paths<'a>(
+    paths: impl Iterator<Item = &'a Path>,
+    suite: &Suite,
+    workload: &str,
+    relation: PathMatch,
+) -> Vec<PathBuf> {
+    paths
+        .filter(|path| suite.challenges.compare(path, workload) == relation)
+        .map(Path::to_owned)
+        .collect()
+}
+
+/// Returns the error for a key of `patterns` that names no item, workload or suite.
+fn describe_unknown_key(patterns: &BTreeMap<String, String>, suite: &Suite) -> Option<String> {
+    let known_keys = program_keys(suite);
+    let key = patterns
+        .keys()
+        .find(|key| !known_keys.contains(&key.as_str()))?;
+    Some(unknown_name_message("item", key, known_keys.into_iter()))
 }
 
 /// Returns the keys under which a project's own file may name a program.
