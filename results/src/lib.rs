@@ -3,6 +3,7 @@
 //! Each module imports only from those listed before it.
 //!
 //! - [`quote`]: truncation and escaping of untrusted text.
+//! - `message_body`: the compact form of a message.
 //! - [`untrusted`]: access to directories that someone else has filled.
 //! - [`seed`]: the notation of seeds in output.
 //! - [`exit`]: process exit codes.
@@ -21,6 +22,7 @@
 pub mod campaign;
 pub mod document;
 pub mod exit;
+mod message_body;
 pub mod outcome;
 pub mod quote;
 pub mod render;

@@ -5,8 +5,8 @@ use checker::formatting::{format_seconds, shorten_values};
 use checker::report::Anomaly;
 use maud::{Markup, html};
 
+use crate::message_body::format_body;
 use crate::quote::{escape_and_truncate_middle, escape_control};
-use crate::render::terminal::format_body;
 use crate::run_dir::JournalEvent;
 use crate::trace::{ExcerptRow, Trace};
 

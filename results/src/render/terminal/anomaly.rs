@@ -5,10 +5,10 @@ use checker::formatting::format_seconds;
 use checker::report::{Anomaly, CheckResult};
 
 use super::grid::{Cell, Grid};
-use super::message_body::format_body;
 use super::style::{Style, Tone};
 use super::text::{format_paragraph, join_sections};
 use crate::document::{Evidence, EvidenceCompletion, EvidenceMessage, EvidenceOp};
+use crate::message_body::format_body;
 use crate::quote::escape_and_truncate_middle;
 use crate::render::messages::explanation_steps;
 

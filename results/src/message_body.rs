@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 /// Formats a message body for display in a table.
-pub(in crate::render) fn format_body(body: &str) -> String {
+pub(crate) fn format_body(body: &str) -> String {
     // A truncated body is not valid JSON.
     let Ok(message) = serde_json::from_slice::<Value>(body.as_bytes()) else {
         return minify_json(body);
