@@ -14,7 +14,7 @@ const FAILING_TEST = [
   "--seed 10 --bin splitbrain -- node lin-kv --bug cached-reads",
 ];
 // The numbered parts in docs/how-to/debug-a-failure.md and browse-results.md.
-const TERMINAL_PARTS = [/FAIL/, /linearizable: /, /from → to/, /^Workload /, /Log: /];
+const TERMINAL_PARTS = [/FAIL: Stale/, /linearizable: /, /^[ >] +[\d.]+ s /, /^Workload /, /Log: /];
 const HTML_PARTS = ["h1", "#strip", "#views", "#diagram", "#findings"];
 
 const COLORS = { 31: "#ff7b72", 32: "#7ee787", 33: "#e3b341", 36: "#79c0ff" };

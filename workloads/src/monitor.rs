@@ -59,6 +59,10 @@ pub trait Monitor<R = CheckResult>: Send {
     /// time to finish.
     fn on_interrupt(&mut self) {}
 
+    /// Called before the first event if shrinking has removed operations. A correct program must
+    /// pass whichever operations are left.
+    fn on_reduced_load(&mut self) {}
+
     /// Returns whether a violation is certain, regardless of later events.
     fn is_violated(&self) -> bool {
         false

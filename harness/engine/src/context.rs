@@ -67,7 +67,7 @@ impl<'a> Context<'a> {
             phase: Phase::Boot,
             timers: TimerQueue::new(plan.options.explore.is_some()),
             outputs: Vec::new(),
-            checks: RunChecks::with_model_launcher(scenario, &plan.options, &plan.layout, launcher),
+            checks: plan.create_checks(scenario, launcher),
             batch: Vec::new(),
             allows_batches: false,
             event_count: 0,

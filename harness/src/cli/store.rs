@@ -6,7 +6,7 @@ use checker::formatting::pluralize;
 use clap::{ArgGroup, Args};
 use results::campaign::MANIFEST_FILE;
 use results::quote::escape_and_truncate_middle;
-use results::run_dir::{DirLock, PLAN_FILE, disk_usage, remove_tree};
+use results::run_dir::{DirLock, PLAN_FILE, SHRUNK_DIR, disk_usage, remove_tree};
 use results::store::{self, IndexedRun, RetentionPolicy, RunFilter, StoreEntry};
 use results::{Exit, render};
 use serde_json::json;
@@ -44,7 +44,7 @@ pub(crate) fn latest_result(command: &str) -> Result<PathBuf, FatalError> {
     Err(FatalError::new(Exit::NoInput, message))
 }
 
-/// Returns the given run, or else the latest one.
+/// Returns the given run, or else the one that the latest report showed, which may be a shrunk one.
 ///
 /// After `grade`, the latest run is the first one that did not pass. If the latest result is from a
 /// campaign or from `grade --all`, returns a usage error that asks the user to choose a run.
@@ -71,6 +71,9 @@ pub(crate) fn run_or_latest(
         )));
     }
 
+    let shrunk = dir.join(SHRUNK_DIR);
+    let is_shrunk = shrunk.join(PLAN_FILE).exists();
+    let dir = if is_shrunk { shrunk } else { dir };
     output.info(&format!("Using the latest run, {}", dir.display()));
     Ok(dir)
 }

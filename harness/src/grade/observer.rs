@@ -8,6 +8,7 @@ use workloads::campaign::Timing;
 use workloads::suite::Item;
 
 use super::points;
+use crate::program::Program;
 
 /// The outcome of a step in an earlier attempt to grade the same program.
 #[derive(Debug, Clone, serde::Serialize, serde::Deserialize)]
@@ -59,6 +60,11 @@ pub trait GradeObserver {
         let _ = event;
     }
 
+    /// Called after `program` has failed the run in `dir`.
+    fn on_failed_run(&mut self, dir: &Path, program: &Program) {
+        let _ = (dir, program);
+    }
+
     /// Called with the timing to which the suite's runs are adapted, if the suite calibrates.
     fn on_calibration(&mut self, timing: Timing) {
         let _ = timing;
@@ -82,6 +88,10 @@ impl GradeObserver for NestedObserver<'_> {
 
     fn on_step_finish(&mut self, result: Option<&ItemResult>) {
         self.0.on_step_finish(result);
+    }
+
+    fn on_failed_run(&mut self, dir: &Path, program: &Program) {
+        self.0.on_failed_run(dir, program);
     }
 
     fn on_calibration(&mut self, timing: Timing) {

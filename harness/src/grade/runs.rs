@@ -72,6 +72,9 @@ impl Grader<'_> {
                 && result
                     .as_ref()
                     .is_ok_and(|run| run.verdict == Verdict::Invalid);
+            if has_failed && let Ok(run) = &result {
+                self.observer.on_failed_run(run.run_dir.as_ref(), &program);
+            }
             // After an infinite loop, each further seed costs seconds.
             let has_looped = result.as_ref().is_ok_and(has_infinite_loop);
             runs.push(result.map_err(|error| error.to_string()));

@@ -26,6 +26,8 @@ pub(crate) struct GradeTarget {
     pub(crate) seed: Seed,
     pub(crate) clock: ClockMode,
     pub(crate) verify: bool,
+    /// Whether failures are shrunk before they are reported.
+    pub(crate) shrinks: bool,
     pub(crate) build: BuildOptions,
 }
 

@@ -33,6 +33,7 @@ fn document(check: &str, verdict: Verdict) -> VerdictDocument {
         stats: Stats::default(),
         nodes: Vec::new(),
         evidence: Evidence::default(),
+        reduction: None,
         circumstances: Default::default(),
         run_dir: String::new(),
     }

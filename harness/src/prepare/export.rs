@@ -94,7 +94,7 @@ impl Unpacker<'_> {
         let owner = first.map(|first| self.dir.join(first));
         if owner
             .as_ref()
-            .is_some_and(|it| self.damage.contains_key(it))
+            .is_some_and(|dir| self.damage.contains_key(dir))
         {
             return Ok(());
         }

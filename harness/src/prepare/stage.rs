@@ -30,7 +30,7 @@ pub(super) struct Stager {
     links: Vec<Link>,
     /// The directories that turned out not to belong to the submission.
     omitted_dirs: BTreeSet<PathBuf>,
-    /// The modification time of all files. The order of the copy must not decide what `make` builds.
+    /// The modification time of all files, so that their order does not decide what `make` builds.
     time: SystemTime,
 }
 

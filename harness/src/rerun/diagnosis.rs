@@ -1,20 +1,22 @@
 //! Reruns a new failure of a campaign with fewer faults, and with more time.
 //!
-//! This takes a few runs at most. `shrink` goes on to a minimal case.
+//! This is one step of the shrinker, and takes a few runs. `shrink` goes on to a minimal case.
 
 use checker::Verdict;
 use checker::report::{AnomalyCategory, AnomalyKind};
-use engine::plan::Plan;
 use results::VerdictDocument;
 use results::campaign::Diagnosis;
 use workloads::campaign::LONG_DEADLINE_S;
 use workloads::checks::RecoveryTimes;
 
 use super::Rerun;
-use super::shrink::FailureSignature;
+use super::shrink::{Miss, RunTrace, ShrinkStep, Shrinker, Target};
 use crate::error::FatalError;
 use crate::run::RunRequest;
 use crate::workers::{Executor, Task};
+
+/// Maximum number of runs with fewer kinds of fault.
+const MAX_RUNS: u32 = 8;
 
 /// The further questions that reruns should answer.
 #[derive(Clone, Copy)]
@@ -50,26 +52,32 @@ pub(crate) fn diagnose(
         }
     }
 
-    let signature = FailureSignature::from_checks(&run.checks).expect("the run has failed");
-    let mut fails_with = |kinds: &[String]| {
-        execute(with_only(&plan, kinds)).map(|trial| signature.matches(&trial.checks))
-    };
-    let mut needed = faults;
-    while needed.len() > 1 {
-        let (first, second) = needed.split_at(needed.len() / 2);
-        needed = if fails_with(second)? {
-            second
-        } else if fails_with(first)? {
-            first
-        } else {
-            break;
-        };
+    let target = Target::from_checks(&run.checks).expect("the run has failed");
+    let mut shrinker = Shrinker::new(plan.clone(), RunTrace::default());
+    let mut fatal_error = None;
+    shrinker.apply(&[ShrinkStep::FaultKinds], &mut |candidate, state| {
+        if candidate.options.nemesis.is_empty() && !questions.needs_faults {
+            return Some(Err(Miss::Passed));
+        }
+        if state.run_count() >= MAX_RUNS {
+            return None;
+        }
+
+        let trial = execute(candidate.clone());
+        let trial = trial.map_err(|error| fatal_error = Some(error)).ok()?;
+        Some(target.find_in(&trial.checks).map(|()| RunTrace::default()))
+    });
+    if let Some(error) = fatal_error {
+        return Err(error);
     }
-    if questions.needs_faults && needed.len() == 1 && fails_with(&[])? {
-        needed = &[];
-    }
+
+    // The fault of a single-fault run is not a random one, so it stays.
+    let mut removed = plan.options.nemesis;
+    removed.retain(|kind| !shrinker.best().options.nemesis.contains(kind));
+    let mut needed = faults.to_vec();
+    needed.retain(|name| removed.iter().all(|kind| kind.as_str() != name));
     Ok(Diagnosis {
-        faults: needed.to_vec(),
+        faults: needed,
         recovers_after_s,
     })
 }
@@ -81,13 +89,4 @@ fn may_be_late(run: &VerdictDocument) -> bool {
             || anomaly.kind.category() == AnomalyCategory::Liveness
     });
     is_curable && RecoveryTimes::from_checks(&run.checks).final_s > 0
-}
-
-/// Returns the plan without the random faults of other kinds.
-fn with_only(plan: &Plan, kinds: &[String]) -> Plan {
-    let mut faults = plan.faults.clone();
-    faults.retain(|planned| {
-        !planned.is_drawn() || kinds.iter().any(|kind| kind == planned.fault.as_str())
-    });
-    plan.with_faults(faults)
 }

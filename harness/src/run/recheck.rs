@@ -2,7 +2,6 @@
 
 use results::VerdictDocument;
 use results::run_dir::{EventReader, EvidenceQuery};
-use workloads::checks::RunChecks;
 use workloads::resolve_scenario;
 
 use super::{RunError, is_independent_of_events};
@@ -25,8 +24,7 @@ pub fn recheck(
     } = recorded;
     let scenario = resolve_scenario(&plan.options)?;
     let launcher = recorded.model_launcher(settings);
-    let mut checks =
-        RunChecks::with_model_launcher(scenario, &plan.options, &plan.layout, launcher);
+    let mut checks = plan.create_checks(scenario, launcher);
     checks.set_graded(plan.trust.is_graded());
     for event in EventReader::open(directory)? {
         checks.on_event(&event?);
@@ -44,6 +42,7 @@ pub fn recheck(
         return Ok(verdict.clone());
     }
 
+    rechecked.reduction = None;
     rechecked.evidence =
         directory.collect_evidence(&EvidenceQuery::from_checks(&rechecked.checks))?;
     Ok(rechecked)

@@ -149,6 +149,11 @@ impl Executor {
         })
     }
 
+    /// Returns the limits of each run.
+    pub(crate) fn limits(&self) -> RunLimits {
+        self.limits
+    }
+
     /// Returns the exit code for the last signal received, if any.
     pub(crate) fn signal_exit(&self) -> Option<Exit> {
         self.interrupts.exit_code()

@@ -235,7 +235,7 @@ impl Worker {
         WorkerExit {
             worker: id,
             exceeded_limit: confinement.and_then(Confinement::exceeded_limit),
-            has_lacked_space: confinement.is_some_and(|it| it.has_lacked_space),
+            has_lacked_space: confinement.is_some_and(|limits| limits.has_lacked_space),
             error,
         }
     }

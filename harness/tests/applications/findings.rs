@@ -63,13 +63,12 @@ fn different_crashes_are_different_findings_in_any_sharding() {
         );
     }
 
-    assert_eq!(
-        kinds(&campaign),
-        [
-            "exited with ValueError: index is missing in store.py:9",
-            "exited with RuntimeError: stale lock file in store.py:5"
-        ]
-    );
+    let findings = &campaign["anomalies"];
+    assert_eq!(kinds(&campaign), ["exited", "exited"]);
+    assert_eq!(findings[0]["subject"], "ValueError: index is missing");
+    assert_eq!(findings[0]["location"], "store.py:9");
+    assert_eq!(findings[1]["subject"], "RuntimeError: stale lock file");
+    assert_eq!(findings[1]["location"], "store.py:5");
     assert_eq!(campaign["anomalies"][1]["triggers"][0]["faults"][0], "kill");
     assert_eq!(env.run_json("campaign --merge runs/2 runs/1"), campaign);
 }

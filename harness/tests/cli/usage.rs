@@ -14,7 +14,7 @@ fn short_help_fits_one_screen_and_starts_with_examples() {
     let mut commands = env.subcommands();
     // The top level has its own help.
     commands.push(String::new());
-    assert_eq!(commands.len(), 19 + 1, "{commands:?}");
+    assert_eq!(commands.len(), 18 + 1, "{commands:?}");
 
     for command in commands {
         let short = env.stdout(&format!("splitbrain {command} -h"));

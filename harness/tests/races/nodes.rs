@@ -113,7 +113,7 @@ fn submission_gains_nothing_by_avoiding_the_detector() {
     for index in 0..4 {
         assert_eq!(
             item(index)["cause"],
-            "unique-ids: data-race",
+            "unique-ids: data-race in main.c:26",
             "{:#}",
             item(index)
         );

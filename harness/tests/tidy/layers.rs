@@ -31,8 +31,8 @@ const LAYERS: &[(&str, &str)] = &[
     ),
     (
         "results",
-        "quote untrusted seed exit document run_dir campaign schema outcome store timeline trace \
-         render",
+        "quote message_body untrusted seed exit document run_dir campaign schema outcome store \
+         timeline trace render",
     ),
     (
         "harness/vtime",

@@ -189,9 +189,11 @@ fn truncated_file_keeps_complete_records() {
     let whole = std::fs::read_to_string(&file).expect("read");
     for end in 0..=whole.len() {
         std::fs::write(&file, &whole[..end]).expect("written");
+        // A record is complete without its newline.
+        let newlines = whole.match_indices('\n');
         assert_eq!(
             dir.read().expect("read").runs.len(),
-            whole[..end].matches('}').count()
+            newlines.filter(|(index, _)| *index <= end).count()
         );
     }
 }

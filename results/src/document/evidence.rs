@@ -15,6 +15,9 @@ pub struct Evidence {
     pub ops: Vec<EvidenceOp>,
     /// The messages, sorted by id.
     pub messages: Vec<EvidenceMessage>,
+    /// The whole run in order of time, if it has failed and is small.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub sequence: Vec<SequenceRow>,
     /// A node's stderr output at the time of the first anomaly.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stderr: Option<StderrExcerpt>,
@@ -33,6 +36,43 @@ pub struct Evidence {
     /// The software under test, if the run failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub setup: Option<Setup>,
+}
+
+/// A message with its outcome, or a fault or another event. Repeated messages can share a row.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SequenceRow {
+    /// The time in nanoseconds since the start of the run.
+    pub time: u64,
+    /// The number of the operation that the message belongs to, such as `3` or `7 final`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub op: String,
+    /// The sender. Empty unless the row is a message.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub src: String,
+    /// The recipients.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub dests: Vec<String>,
+    /// The message or the event.
+    pub text: String,
+    /// The response, and anything unusual that happened to the message.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub outcome: String,
+    /// Whether the message was dropped.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_lost: bool,
+    /// Whether the first anomaly refers to the message.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_witness: bool,
+}
+
+impl SequenceRow {
+    /// Returns a text such as `n0 → n1, n2`, or an empty string if the row is not a message.
+    pub(crate) fn route(&self) -> String {
+        if self.dests.is_empty() {
+            return String::new();
+        }
+        format!("{} → {}", self.src, self.dests.join(", "))
+    }
 }
 
 /// The software of a run, as someone would set it up by hand.

@@ -48,6 +48,7 @@ pub(crate) fn invalid_verdict() -> VerdictDocument {
         stats: stats(),
         nodes: nodes(),
         evidence: evidence(),
+        reduction: None,
         circumstances: Default::default(),
         run_dir: "runs/g-counter/20261121T031745-0x2a".to_owned(),
     }
@@ -238,6 +239,7 @@ fn evidence() -> Evidence {
     };
     Evidence {
         setup: None,
+        sequence: Vec::new(),
         stacks: None,
         switches: None,
         uncaught: None,

@@ -14,6 +14,7 @@ mod grade;
 mod item;
 mod item_cause;
 mod multi_run;
+mod reduction;
 mod sandbox_info;
 mod stats;
 mod suite_check;
@@ -30,8 +31,8 @@ pub use class::{ClassDocument, FailureGroup, Submission};
 pub use conclusion::{Conclusion, SIMULATION_CHECK_NAME, conclude};
 pub use environment::{BuildInfo, CpuInfo, EnvironmentDocument, FileRole, ProgramFile};
 pub use evidence::{
-    Evidence, EvidenceCompletion, EvidenceEvent, EvidenceMessage, EvidenceOp, NodeStacks, Setup,
-    StderrExcerpt, ThreadStack, TrafficSummary,
+    Evidence, EvidenceCompletion, EvidenceEvent, EvidenceMessage, EvidenceOp, NodeStacks,
+    SequenceRow, Setup, StderrExcerpt, ThreadStack, TrafficSummary,
 };
 pub use finding::FindingKey;
 pub(crate) use finding::as_pairs;
@@ -39,6 +40,7 @@ pub use grade::GradeDocument;
 pub use item::{ItemResult, Mismatch};
 pub use item_cause::ItemCause;
 pub use multi_run::{FailingTest, MultiRunDocument};
+pub use reduction::{FaultFreeOutcome, Reduction};
 pub use sandbox_info::{SandboxInfo, SandboxLevel};
 pub use stats::Stats;
 pub use suite_check::{

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use strum::IntoStaticStr;
 
-use super::{Circumstances, Evidence, Stats, StopReason, conclude};
+use super::{Circumstances, Evidence, Reduction, Stats, StopReason, conclude};
 
 /// The result of one run, as stored in `verdict.json` and printed by `--format json`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -59,6 +59,9 @@ pub struct VerdictDocument {
     /// The operations and messages that anomalies refer to.
     #[serde(default, skip_serializing_if = "Evidence::is_empty")]
     pub evidence: Evidence,
+    /// The result of shrinking the failure, if `test` or `grade` has done that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reduction: Option<Box<Reduction>>,
     /// The facts that decide the verdict together with the checks.
     #[serde(flatten)]
     pub circumstances: Circumstances,

@@ -7,8 +7,9 @@ use std::path::{Path, PathBuf};
 
 use super::remove::remove_tree;
 use super::{
-    ENVIRONMENT_FILE, HISTORY_FILE, JOURNAL_FILE, NODES_DIR, PLAN_FILE, PROGRAMS_DIR, REMOVED_FILE,
-    REPORT_FILE, RunDirError, SCENARIO_FILE, SHRINK_FILE, VERDICT_FILE, WORKLOAD_FILE,
+    CANDIDATE_DIR, ENVIRONMENT_FILE, HISTORY_FILE, JOURNAL_FILE, NODES_DIR, PLAN_FILE,
+    PROGRAMS_DIR, REMOVED_FILE, REPORT_FILE, RunDirError, SCENARIO_FILE, SHRINK_FILE, SHRUNK_DIR,
+    VERDICT_FILE, WORKLOAD_FILE,
 };
 
 /// Name of the symlink to the most recent run. It is a sibling of the workload directories.
@@ -27,6 +28,8 @@ pub(crate) const RUN_FILES: &[&str] = &[
     VERDICT_FILE,
     REPORT_FILE,
     SHRINK_FILE,
+    SHRUNK_DIR,
+    CANDIDATE_DIR,
     REMOVED_FILE,
     HISTORY_FILE,
     JOURNAL_FILE,

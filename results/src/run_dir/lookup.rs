@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker::formatting::shorten_values;
 use checker::history::{HistoryLine, OpError};
-use checker::report::{Anomaly, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyKind, CheckCategory, CheckResult};
 use checker::{EventKind, Verdict};
 use serde_json::Value;
 use workloads::Event;
@@ -36,8 +36,10 @@ pub struct EvidenceQuery {
     pub ops: BTreeSet<u64>,
     /// The message IDs.
     pub messages: BTreeSet<u64>,
-    /// The anomaly for which a stderr excerpt is extracted.
+    /// The anomaly for which a stderr excerpt and the sequence are extracted.
     pub primary_anomaly: Option<Anomaly>,
+    /// Whether that anomaly violates the protocol, so that the IDs in message bodies matter.
+    pub shows_message_ids: bool,
     /// The nodes that stopped making progress.
     pub stuck_nodes: Vec<String>,
 }
@@ -50,6 +52,8 @@ impl EvidenceQuery {
         let primary = VerdictDocument::primary_failure(checks);
         let mut query = Self {
             primary_anomaly: primary.and_then(|check| check.anomalies.first().cloned()),
+            shows_message_ids: primary
+                .is_some_and(|check| check.category == CheckCategory::Protocol),
             ..Self::default()
         };
 
@@ -119,11 +123,16 @@ pub(super) fn collect_evidence(
     let mut evidence = Evidence {
         ops,
         messages,
-        traffic: super::traffic::summarize(dir, &query.stuck_nodes)?,
         ..Evidence::default()
     };
     if let Some(anomaly) = &query.primary_anomaly {
         evidence.stderr = stderr_excerpt(dir, anomaly, &evidence);
+        // A line that is too long to be read must not cost the run its verdict.
+        let sequence = super::sequence::read(dir, anomaly, query.shows_message_ids);
+        evidence.sequence = sequence.unwrap_or_default();
+    }
+    if evidence.sequence.is_empty() {
+        evidence.traffic = super::traffic::summarize(dir, &query.stuck_nodes)?;
     }
     Ok(evidence)
 }

@@ -22,6 +22,7 @@ mod lookup;
 mod node_log;
 mod outputs;
 mod remove;
+mod sequence;
 mod stored;
 mod traffic;
 mod trim;
@@ -76,6 +77,10 @@ pub const VERDICT_FILE: &str = "verdict.json";
 pub const REPORT_FILE: &str = "report.html";
 /// File name of the shrink log, which records how a larger run was reduced to this one.
 pub const SHRINK_FILE: &str = "shrink.json";
+/// Name of the directory that holds the smallest run with the same failure.
+pub const SHRUNK_DIR: &str = "shrunk";
+/// Name of the directory of the plan that is being tried in the search for that run.
+pub const CANDIDATE_DIR: &str = "shrunk~";
 /// Name of the directory that holds the nodes' logs, and the files that they have changed.
 pub const NODES_DIR: &str = "nodes";
 /// File name of the copy of the scenario, in a cluster run.
@@ -98,6 +103,16 @@ pub struct RunDir {
 #[must_use]
 pub fn has_recording(dir: &Path) -> bool {
     is_present(&dir.join(JOURNAL_FILE)) && is_present(&dir.join(HISTORY_FILE))
+}
+
+/// Returns the run that contains `dir` as its shrunk run, or else `dir`. A new directory belongs
+/// next to that one, because a run with foreign entries cannot be replaced.
+#[must_use]
+pub fn outermost_run(dir: &Path) -> &Path {
+    match dir.parent() {
+        Some(parent) if dir.ends_with(SHRUNK_DIR) && is_present(&parent.join(PLAN_FILE)) => parent,
+        _ => dir,
+    }
 }
 
 /// Returns the `schema` field of a JSON document.

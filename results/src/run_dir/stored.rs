@@ -7,7 +7,8 @@ use std::path::Path;
 
 use super::validate::validate_verdict;
 use super::{
-    PLAN_FILE, RunDirError, VERDICT_FILE, is_present, read_json, resolve_subdir, write_json,
+    PLAN_FILE, RunDirError, SHRUNK_DIR, VERDICT_FILE, is_present, read_json, resolve_subdir,
+    write_json,
 };
 use crate::document::{GradeDocument, ItemResult, VerdictDocument};
 use crate::quote::shell_quote;
@@ -50,6 +51,12 @@ fn locate_run(run: &mut VerdictDocument, dir: &Path) -> Result<(), RunDirError> 
     } else {
         String::new()
     };
+
+    if let Some(reduction) = &mut run.reduction
+        && let Some(smallest) = &mut reduction.smallest
+    {
+        locate_run(smallest, &resolve_subdir(dir, SHRUNK_DIR)?)?;
+    }
     Ok(())
 }
 

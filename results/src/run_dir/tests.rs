@@ -281,10 +281,9 @@ fn collects_ops_and_messages_as_evidence() {
     let root = tempfile::tempdir().expect("create directory");
     let dir = sample_run(root.path());
     let query = EvidenceQuery {
-        stuck_nodes: Vec::new(),
         ops: [0, 1].into(),
         messages: [3].into(),
-        primary_anomaly: None,
+        ..EvidenceQuery::default()
     };
     let evidence = dir.collect_evidence(&query).expect("collect evidence");
     insta::assert_json_snapshot!(evidence);

@@ -15,11 +15,9 @@ mod panic_guard;
 mod problems;
 mod progress;
 mod recovery;
-mod root_cause;
 mod scenario;
 mod self_reports;
 pub(crate) mod side_channel;
-mod stale_responses;
 mod stats;
 
 use checker::Verdict;
@@ -38,14 +36,12 @@ pub use coverage::has_aimed_fault;
 use deadline::RecoveryDeadline;
 use guarantee::GuaranteeMonitor;
 pub(crate) use guarantee::MAX_STEPS;
+use panic_guard::PanicGuard;
 pub use panic_guard::{CaughtPanic, catch_panic};
-use panic_guard::{PanicGuard, panic_result};
 pub use recovery::RecoveryTimes;
-use root_cause::CauseAnalyzer;
 use scenario::ScenarioResults;
 pub use self_reports::{satisfied_assertions, worst_self_report};
 use side_channel::{SIDE_CHANNEL, SideChannelMonitor, SideChannelResult};
-use stale_responses::StaleResponses;
 pub use stats::Stats;
 use stats::StatsCollector;
 
@@ -64,13 +60,12 @@ pub struct RunChecks<'a> {
     self_reports: self_reports::SelfReports,
     adapters: Option<adapter::AdapterMonitor>,
     side_channel: Option<PanicGuard<'a, SideChannelResult>>,
-    causes: Option<CauseAnalyzer>,
-    stale_responses: StaleResponses,
     deadline: RecoveryDeadline,
     stats: StatsCollector,
     options: RunOptions,
     /// The name of the corresponding Maelstrom workload, if there is one.
     maelstrom: Option<&'static str>,
+    has_reduced_load: bool,
     was_cut_short: bool,
 }
 
@@ -144,12 +139,6 @@ impl<'a> RunChecks<'a> {
             None
         };
 
-        let causes = if layout.has_network {
-            None
-        } else {
-            CauseAnalyzer::new(workload, setup)
-        };
-
         let faults = FaultTimeline::new(options, layout.disk_users());
         Self {
             checks: checks.into_iter().map(PanicGuard::new).collect(),
@@ -162,9 +151,8 @@ impl<'a> RunChecks<'a> {
             self_reports: self_reports::SelfReports::default(),
             adapters: adapter::AdapterMonitor::new(scenario, layout),
             side_channel: side_channel.map(|monitor| PanicGuard::new(Box::new(monitor))),
-            causes,
-            stale_responses: StaleResponses::default(),
             deadline: RecoveryDeadline::new(options),
+            has_reduced_load: false,
             was_cut_short: false,
             stats: StatsCollector::default(),
             options: options.clone(),
@@ -175,6 +163,17 @@ impl<'a> RunChecks<'a> {
     /// Sets whether the programs are a submission, which fails if it keeps a test from running.
     pub fn set_graded(&mut self, is_graded: bool) {
         self.scenario.is_graded = is_graded;
+    }
+
+    /// Tells the checks that shrinking has removed operations or nodes. Call this before any event.
+    ///
+    /// Such a run tests whether one failure is still there. Averages mean nothing in it, and it
+    /// cannot give every check something to examine.
+    pub fn on_reduced_load(&mut self) {
+        self.has_reduced_load = true;
+        for check in self.checks.iter_mut().chain(&mut self.availability) {
+            check.on_reduced_load();
+        }
     }
 
     /// Returns the faults of the run so far.
@@ -199,11 +198,7 @@ impl<'a> RunChecks<'a> {
             }
         }
 
-        self.stale_responses.on_event(event);
         self.deadline.on_event(event);
-        if let Some(causes) = &mut self.causes {
-            causes.on_event(event);
-        }
 
         self.scenario.on_event(event, faults);
         self.rules.on_event(event, faults);
@@ -282,18 +277,7 @@ impl<'a> RunChecks<'a> {
             checks.push(result);
         }
 
-        // A panic while explaining an anomaly must not lose the verdict.
-        if let Some(causes) = &self.causes
-            && let Err(panic) = catch_panic(|| causes.explain(&mut checks, &self.faults))
-        {
-            checks.push(panic_result("root-cause", panic.message()));
-        }
-
         for check in &mut checks {
-            // A stale response cannot explain the failure of a basic check.
-            if !check.category.is_basic() && self.adapters.is_none() {
-                self.stale_responses.explain(check);
-            }
             self.deadline.explain(check);
         }
 
@@ -306,7 +290,9 @@ impl<'a> RunChecks<'a> {
             }
         }
 
-        if let Some(result) = limits::check(&self.options, &stats, &checks) {
+        if !self.has_reduced_load
+            && let Some(result) = limits::check(&self.options, &stats, &checks)
+        {
             checks.push(result);
         }
 
@@ -324,6 +310,8 @@ impl<'a> RunChecks<'a> {
 
         self.coverage
             .record_shortened_faults(&self.options, &self.faults);
+        // If the nodes have done all that was asked of them, only the plan is to blame for a gap.
+        let excuses_gaps = self.has_reduced_load && self.coverage.are_all_ops_completed();
         let coverage = self.coverage.finish(&stats, &matched_rules, &checks);
         if let Some(adapters) = self.adapters {
             adapters.complete(&mut checks, coverage, &self.faults);
@@ -331,6 +319,9 @@ impl<'a> RunChecks<'a> {
             checks.push(coverage);
         }
 
+        if excuses_gaps {
+            checks.retain(|check| !check.is_untested);
+        }
         self.scenario.explain(&mut checks);
         RunReport {
             checks,

@@ -38,6 +38,10 @@ impl<'a, R> PanicGuard<'a, R> {
         guard(&self.panic, || self.check.on_interrupt()).ok();
     }
 
+    pub(super) fn on_reduced_load(&mut self) {
+        let _ = guard(&self.panic, || self.check.on_reduced_load());
+    }
+
     /// Returns whether the check has converged. A check that panicked counts as converged, so that
     /// the run does not wait for it.
     pub(super) fn has_converged(&self) -> bool {
@@ -73,7 +77,7 @@ fn guard<T>(panic: &OnceCell<String>, action: impl FnOnce() -> T) -> Result<T, &
 }
 
 /// Returns the `unknown` result of the check `name`, which panicked with `message`.
-pub(super) fn panic_result(name: &str, message: &str) -> CheckResult {
+fn panic_result(name: &str, message: &str) -> CheckResult {
     CheckResult::unknown(
         name,
         format!("Internal error: the check panicked ({message}). This is a bug in Splitbrain."),

@@ -15,6 +15,7 @@ use crate::event::{Event, MessageEventKind, NodeEventKind, ProblemCategory};
 use crate::monitor::Monitor;
 use crate::options::{Liveness, RunOptions};
 use crate::timeline::FaultTimeline;
+use crate::workload::AvailabilityRule;
 use crate::workload::scenario::Scenario;
 
 /// The monitor for the `progress` check. A run in which no operation was acknowledged never passes,
@@ -26,8 +27,7 @@ pub(super) struct ProgressCheck {
     problems: ProblemLog,
     /// Returns whether the program under test responded to an operation.
     is_answered: fn(&Operation) -> bool,
-    /// The error codes that are regular answers, such as "key does not exist", by function.
-    refusals: BTreeMap<String, Vec<i64>>,
+    availability: AvailabilityRule,
     /// Whether any node has responded to `init`.
     any_ready: bool,
     /// Whether the run was interrupted. Nodes are then not blamed for missing responses.
@@ -40,6 +40,7 @@ pub(super) struct ProgressCheck {
     /// Whether `--without progress` was given. A run that tested nothing is then `unknown`.
     is_skipped: bool,
     any_fault: bool,
+    has_reduced_load: bool,
     /// The number of inter-node messages sent.
     inter_node_messages: u64,
 }
@@ -47,6 +48,17 @@ pub(super) struct ProgressCheck {
 /// The number of inter-node messages per operation at or above which the report suggests overload
 /// as the cause of missing responses.
 const OVERLOAD_MESSAGES_PER_OP: u64 = 500;
+
+/// The errors of a program that cannot respond at the moment.
+const UNAVAILABLE: [ErrorName; 7] = [
+    ErrorName::Timeout,
+    ErrorName::TemporarilyUnavailable,
+    ErrorName::NodeDown,
+    ErrorName::NodeLost,
+    ErrorName::ConnectionRefused,
+    ErrorName::ConnectionReset,
+    ErrorName::Status,
+];
 
 /// The outcome counts for the operations of one function.
 #[derive(Debug, Default)]
@@ -56,6 +68,8 @@ struct FunctionTally {
     errors: BTreeMap<ErrorName, u64>,
     /// Whether an operation was invoked after the earlier faults had stopped excusing a failure.
     has_outlasted_faults: bool,
+    /// Whether an operation has failed in a way that it never does with a correct program.
+    has_wrong_error: bool,
     /// The first operation that was not acknowledged, as evidence.
     first_failure: Option<Anomaly>,
     /// The first HTTP response that did not show success.
@@ -87,7 +101,7 @@ impl ProgressCheck {
     pub(super) fn new(scenario: &Scenario, options: &RunOptions) -> Self {
         Self {
             required: scenario.required_functions(),
-            refusals: scenario.workload.availability.refusals.clone(),
+            availability: scenario.workload.availability.clone(),
             is_scripted: scenario.is_scripted(),
             problems: ProblemLog::new(ProblemCategory::Progress),
             is_answered: match scenario.adapter {
@@ -102,6 +116,7 @@ impl ProgressCheck {
             liveness: options.liveness,
             is_skipped: !options.is_check_enabled(Self::NAME),
             any_fault: false,
+            has_reduced_load: false,
             inter_node_messages: 0,
         }
     }
@@ -113,8 +128,12 @@ impl ProgressCheck {
         tally.has_outlasted_faults |=
             self.any_fault && invocation.time_ns >= faults.excused_until_ns();
 
-        // An operation that the end of the run interrupted had no time to get a response.
         let error = op.completion.error.as_ref();
+        let may_be_unavailable = !self.availability.under_faults
+            && error.is_some_and(|error| UNAVAILABLE.contains(&error.name));
+        tally.has_wrong_error |= !self.availability.is_completed(op) && !may_be_unavailable;
+
+        // An operation that the end of the run interrupted had no time to get a response.
         if !invocation.is_final || error.is_some_and(|error| error.name == ErrorName::Interrupted) {
             return;
         }
@@ -127,7 +146,7 @@ impl ProgressCheck {
         let is_answered = (self.is_answered)(op);
         let is_regular_refusal = error
             .and_then(|error| error.code)
-            .zip(self.refusals.get(&invocation.f))
+            .zip(self.availability.refusals.get(&invocation.f))
             .is_some_and(|(code, regular_codes)| regular_codes.contains(&code));
         let counts_refusals = match self.liveness {
             Some(_) => invocation.f == "read",
@@ -146,6 +165,7 @@ impl ProgressCheck {
             if let Some(tally) = self.by_function.get(f)
                 && tally.ok == 0
                 && !self.is_explained_by_faults(tally)
+                && !self.is_explained_by_load(tally)
             {
                 anomalies.push_with(|| tally.to_anomaly(kind));
             }
@@ -156,21 +176,16 @@ impl ProgressCheck {
     /// Returns whether faults may explain why no operation of a function was acknowledged. A
     /// correct program can be unavailable while faults leave it without a majority.
     fn is_explained_by_faults(&self, tally: &FunctionTally) -> bool {
-        let unavailable = [
-            ErrorName::Timeout,
-            ErrorName::TemporarilyUnavailable,
-            ErrorName::NodeDown,
-            ErrorName::NodeLost,
-            ErrorName::ConnectionRefused,
-            ErrorName::ConnectionReset,
-            ErrorName::Status,
-        ];
-
-        let shows_unavailability = |error| unavailable.contains(error);
         self.any_fault
             && !tally.has_outlasted_faults
             && tally.ok == 0
-            && tally.errors.keys().all(shows_unavailability)
+            && tally.errors.keys().all(|error| UNAVAILABLE.contains(error))
+    }
+
+    /// Returns whether shrinking may have left only operations of a function that a correct program
+    /// does not acknowledge, such as reads of missing keys or writes before an election.
+    fn is_explained_by_load(&self, tally: &FunctionTally) -> bool {
+        self.has_reduced_load && tally.ok == 0 && !tally.has_wrong_error
     }
 
     /// Returns a "not tested" message if faults may have prevented every acknowledgement of a
@@ -226,6 +241,12 @@ impl ProgressCheck {
         }
         if let Some(message) = self.unavailable_message() {
             return Some(message);
+        }
+        let mut tallies = self.by_function.iter();
+        if let Some((f, _)) = tallies.find(|(_, tally)| self.is_explained_by_load(tally)) {
+            return Some(format!(
+                "Not tested: no {f} was acknowledged in this shrunk run. Replay the original run."
+            ));
         }
         if !self.is_skipped {
             return None;
@@ -441,6 +462,10 @@ impl Monitor for ProgressCheck {
 
     fn on_interrupt(&mut self) {
         self.is_interrupted = true;
+    }
+
+    fn on_reduced_load(&mut self) {
+        self.has_reduced_load = true;
     }
 
     fn finish(&mut self) -> CheckResult {

@@ -180,9 +180,10 @@ impl<'a> Clients<'a> {
             all,
             workload,
             generator,
-            scripts: scenario
-                .is_scripted()
-                .then(|| scripts.expect("the plan has been validated")),
+            scripts: plan.script_by_client().or_else(|| {
+                let is_scripted = scenario.is_scripted();
+                is_scripted.then(|| scripts.expect("the plan has been validated"))
+            }),
             op_count: 0,
             unanswered_final_ops: 0,
             omitted_fields: field_encoding::OmittedFields::default(),

@@ -10,6 +10,7 @@ mod power;
 mod reduce;
 mod rolling;
 mod scenario;
+mod script;
 mod targets;
 mod traffic;
 mod trust;
@@ -20,22 +21,24 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
+use workloads::checks::RunChecks;
 use workloads::fault::Fault;
 use workloads::options::{Liveness, NemesisTarget, OutOfRangeError};
 use workloads::random::Seed;
 use workloads::scenario::{Layout, ScenarioError, TargetError};
-use workloads::{LoadError, RunOptions, Scenario, resolve_scenario};
+use workloads::{LoadError, ModelLauncher, RunOptions, Scenario, resolve_scenario};
 
 pub use events::AwaitedEvent;
 pub use nemesis::{PlannedFault, Trigger, Until};
 pub use omitted_ops::OmittedOps;
+pub use script::PlannedRequest;
 pub use targets::{Aim, RareMessage};
 pub use trust::Trust;
 
 /// The plan of a run: its seed, options and fault schedule.
 ///
-/// Operations are not listed. The j-th operation of a client is a function of the seed, the client,
-/// j and the responses received.
+/// Operations are usually not listed. The j-th operation of a client is a function of the seed,
+/// the client, j and the responses received.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Plan {
     /// The format of the run directory.
@@ -55,9 +58,15 @@ pub struct Plan {
     pub layout: Layout,
     /// All faults, ordered by start time.
     pub faults: Vec<PlannedFault>,
+    /// The requests of a shrunk run, if they replace those of the generator.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub script: Vec<PlannedRequest>,
     /// Operations that clients do not issue.
     #[serde(default, skip_serializing_if = "OmittedOps::is_empty")]
     pub omitted_ops: OmittedOps,
+    /// Whether shrinking has removed operations, nodes or time.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_reduced_load: bool,
     /// The number of a nearby schedule, which has the same faults and clients, or 0.
     pub variation: u32,
     /// The only thread switches that exploration makes in a shrunk run, as the length of each in
@@ -172,7 +181,9 @@ impl Plan {
             options,
             layout,
             faults: Vec::new(),
+            script: Vec::new(),
             omitted_ops: OmittedOps::default(),
+            has_reduced_load: false,
             variation: 0,
             switches: None,
             trust: Trust::Own,
@@ -201,6 +212,21 @@ impl Plan {
         self.faults.sort_by_key(|fault| fault.begin_ns);
     }
 
+    /// Creates the checks for a run of this plan.
+    #[must_use]
+    pub fn create_checks<'a>(
+        &self,
+        scenario: &'a Scenario,
+        launcher: &'a dyn ModelLauncher,
+    ) -> RunChecks<'a> {
+        let mut checks =
+            RunChecks::with_model_launcher(scenario, &self.options, &self.layout, launcher);
+        if self.has_reduced_load {
+            checks.on_reduced_load();
+        }
+        checks
+    }
+
     /// Returns whether the scenario names programs of its own.
     pub fn has_commands(&self) -> bool {
         resolve_scenario(&self.options)
@@ -219,7 +245,9 @@ impl Plan {
             // These only schedule messages and faults.
             seed: _,
             faults: _,
+            script: _,
             omitted_ops: _,
+            has_reduced_load: _,
             variation: _,
             switches: _,
             // These only restrict.

@@ -1,7 +1,7 @@
 //! Plan reductions for shrinking. Nothing is resampled, so the remaining parts of a plan do not
 //! change.
 
-use workloads::fault::FaultAction;
+use workloads::fault::{Fault, FaultAction};
 use workloads::options::LatencyDist;
 use workloads::resolve_scenario;
 
@@ -29,6 +29,7 @@ impl Plan {
     pub fn with_operations(&self, kept: &[(usize, u64)]) -> Self {
         Self {
             omitted_ops: OmittedOps::all_except(kept, self.options.client_count()),
+            has_reduced_load: true,
             ..self.clone()
         }
     }
@@ -48,6 +49,7 @@ impl Plan {
 
         let mut plan = self.with_faults(faults);
         plan.options.time_limit = limit_ms as f64 / 1000.0;
+        plan.has_reduced_load |= plan.options.time_limit < self.options.time_limit;
         plan
     }
 
@@ -79,6 +81,10 @@ impl Plan {
             return self.clone();
         };
         plan.layout = layout;
+        if plan.validate_script().is_err() {
+            return self.clone();
+        }
+        plan.has_reduced_load |= count < self.options.node_count;
 
         let old_clients = self.options.client_count().max(1);
         let new_clients = plan.options.client_count();
@@ -131,13 +137,42 @@ impl Plan {
         plan
     }
 
-    /// Returns a copy in which only injected faults lose or duplicate messages.
+    /// Returns a copy in which only injected faults lose or duplicate messages, and services work.
     #[must_use]
     pub fn with_reliable_network(&self) -> Self {
         let mut plan = self.clone();
         plan.options.loss = 0.0;
         plan.options.duplicate = 0.0;
+        plan.options.service_failure = 0.0;
         plan
+    }
+
+    /// Returns a copy in which only injected faults duplicate messages.
+    #[must_use]
+    pub fn without_duplicates(&self) -> Self {
+        let mut plan = self.clone();
+        plan.options.duplicate = 0.0;
+        plan
+    }
+
+    /// Returns a copy without scheduled faults, and with a reliable network.
+    #[must_use]
+    pub fn without_faults(&self) -> Self {
+        self.with_faults(Vec::new()).with_reliable_network()
+    }
+
+    /// Returns whether any fault is scheduled, or the network is unreliable.
+    #[must_use]
+    pub fn has_faults(&self) -> bool {
+        !self.faults.is_empty() || self.with_reliable_network() != *self
+    }
+
+    /// Returns a copy without the random faults of other kinds than `kept`.
+    #[must_use]
+    pub fn with_fault_kinds(&self, kept: &[Fault]) -> Self {
+        let mut faults = self.faults.clone();
+        faults.retain(|planned| !planned.is_drawn() || kept.contains(&planned.fault));
+        self.with_faults(faults)
     }
 }
 
@@ -184,7 +219,6 @@ mod tests {
     use super::*;
     use crate::plan::echo_options;
     use workloads::RunOptions;
-    use workloads::fault::Fault;
     use workloads::random::Seed;
 
     fn plan() -> Plan {

@@ -20,6 +20,7 @@ impl Plan {
             return Err(PlanError::Invalid(message.to_owned()));
         }
         scenario.script(&self.layout, &self.options, self.seed)?;
+        self.validate_script()?;
 
         for (index, fault) in self.faults.iter().enumerate() {
             let target_count = match fault.action.node_fault() {

@@ -207,6 +207,7 @@ fn grade_request(
         seed,
         clock: ClockMode::Auto,
         verify: false,
+        shrinks: false,
     };
     target.build_request(suite.clone(), settings)
 }

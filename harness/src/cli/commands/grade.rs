@@ -205,6 +205,7 @@ pub(crate) fn run(
         seed,
         clock: args.program.time,
         verify: args.program.verify,
+        shrinks: !args.program.no_shrink,
         build: args.recipe.clone(),
     };
     let Some(submissions) = &args.all else {

@@ -143,6 +143,12 @@ impl GradeListener for LiveGrade<'_> {
             }
             GradeNotice::Calibration(timing) => self.progress.on_calibration(timing),
             GradeNotice::ItemFinish(result) => self.record_item(&result),
+            GradeNotice::Scored { points, max_points } => {
+                let score = format!("FAIL: {points} of {max_points} points");
+                let message = format!("{score}. Searching for smaller runs that fail.");
+                self.progress.output.info(&message);
+                self.progress.start_line("shrinking");
+            }
             _ => {}
         }
     }

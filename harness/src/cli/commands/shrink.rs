@@ -76,7 +76,7 @@ pub(crate) fn run(
         Format::Json => format!("{:#}\n", report::to_json(&shrunk.shrinker, &shrunk.verdict)),
         Format::Human => format!(
             "{}\n{}",
-            report::format_report(&shrunk.shrinker, shrunk.is_complete, output.style()),
+            report::format_report(&shrunk, output.style()),
             output.render_run_report(&shrunk.verdict)
         ),
     };

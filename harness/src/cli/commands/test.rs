@@ -22,6 +22,7 @@ use crate::cli::output::Output;
 use crate::cli::output::progress::Progress;
 use crate::cli::{FatalError, scenario};
 use crate::program::{Program, Settings};
+use crate::rerun::shrink::quick::{Budget, WORK_PER_FAILURE, shrink_failure};
 use crate::rerun::{crash_points, seeds};
 use crate::run::store::DEFAULT_STORE_DIR;
 use crate::run::{RunLocation, RunRequest};
@@ -211,6 +212,8 @@ fn run_until_failure(
         if let Some(max_points) = args.crash_points {
             let max_points = max_points.unwrap_or(u64::MAX);
             verdict = crash_points::runner::sweep(&request, verdict, max_points, executor)?;
+        } else if !args.program.no_shrink {
+            shrink(&mut verdict, &request.program, executor, output);
         }
         print_run(&verdict, args, output)?;
 
@@ -242,6 +245,19 @@ fn run_until_failure(
         print_summary(&tests, args, output)?;
     }
     Ok(exit)
+}
+
+/// Searches briefly for a smaller run with the same failure, if `run` has one.
+fn shrink(run: &mut VerdictDocument, program: &Program, executor: &mut Executor, output: &Output) {
+    let mut budget = Budget {
+        work: WORK_PER_FAILURE,
+        deadline: None,
+    };
+    if budget.covers(run) && executor.signal_exit().is_none() {
+        let cause = run.cause();
+        output.info(&format!("FAIL: {cause}. Searching for a smaller run."));
+        shrink_failure(run, program, &mut budget, executor);
+    }
 }
 
 /// Prints the first of the worst runs of a test command, and then the tests that failed in any run.

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use clap::builder::FalseyValueParser;
 use workloads::random::Seed;
 
 use super::format::Format;
@@ -75,6 +76,10 @@ pub(crate) struct ProgramArgs {
     /// is reported as UNKNOWN if the second execution differs.
     #[arg(long)]
     pub(crate) verify: bool,
+
+    /// Report a failed run as it is, without searching for a smaller one.
+    #[arg(long, env = "SPLITBRAIN_NO_SHRINK", value_parser = FalseyValueParser::new())]
+    pub(crate) no_shrink: bool,
 
     /// Time limits and sandbox options.
     #[command(flatten)]

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use results::quote::escape_and_truncate_middle;
+use workloads::Workload;
 use workloads::suite::{Item, PathMatch, Suite};
 
-use super::{Finder, MAX_PROBED, Search};
+use super::{Finder, MAX_PROBED, Search, similar_workloads};
 use crate::grade::probe::{ProbeResult, keywords};
 use crate::prepare::{Bundle, PrepareError, PrepareErrorKind, decode_name};
 
@@ -64,13 +65,18 @@ impl Finder<'_> {
     ) -> Option<(&'a Path, &'a str)> {
         let workload_name = search.suite.workload_name(search.item);
         let words = keywords(search.workload);
+        let similar = similar_workloads(search.workload);
         for path in paths {
-            let Some(outcome) = self
-                .probed
-                .get(&(path.clone(), search.workload.name.clone()))
-            else {
+            let probe_of =
+                |workload: &Workload| self.probed.get(&(path.clone(), workload.name.clone()));
+            let Some(outcome) = probe_of(search.workload) else {
                 continue;
             };
+            let mut others = similar.iter().filter_map(|other| probe_of(other));
+            if others.any(|outcome| outcome.result == ProbeResult::Passed) {
+                continue;
+            }
+
             let is_mentioned = match outcome.result {
                 ProbeResult::NotStarted => self.candidates.mentions(path, &words),
                 // It may be in another mode, but a shared library lists the requests of them all.

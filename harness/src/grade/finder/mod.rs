@@ -299,21 +299,14 @@ impl<'a> Finder<'a> {
             .map_err(|error| Doubt::Tied(&error).to_error(item, paths[0]))
     }
 
-    /// Returns whether a program passes another of Maelstrom's workloads that has the same request
-    /// types, as `txn-list-append` has those of `txn-rw-register`.
+    /// Returns whether a program passes one of the [`similar_workloads`].
     async fn solves_other(
         &mut self,
         path: &Path,
         workload: &Workload,
         prober: Prober,
     ) -> Result<bool, PrepareError> {
-        for other in built_in_workloads() {
-            let is_similar = other.is_from_maelstrom()
-                && other.request_types(false) == workload.request_types(false)
-                && other.request_types(true) == workload.request_types(true);
-            if !is_similar {
-                continue;
-            }
+        for other in similar_workloads(workload) {
             let outcome = self.probe(path, other, prober).await?;
             if outcome.result == ProbeResult::Passed {
                 return Ok(true);
@@ -460,6 +453,18 @@ fn is_attempt(
         ProbeResult::Started => is_mentioned && is_alone,
         ProbeResult::NotStarted => is_alone,
     }
+}
+
+/// Returns those of Maelstrom's workloads that have the same request types as `workload`, as
+/// `txn-list-append` has those of `txn-rw-register`.
+fn similar_workloads(workload: &Workload) -> Vec<&'static Workload> {
+    let mut others = Vec::from_iter(built_in_workloads().map(AsRef::as_ref));
+    others.retain(|other: &&Workload| {
+        other.is_from_maelstrom()
+            && other.request_types(false) == workload.request_types(false)
+            && other.request_types(true) == workload.request_types(true)
+    });
+    others
 }
 
 fn select_stage<'a>(

@@ -48,6 +48,12 @@ impl TimeBudget {
         self.spent + self.started_at.elapsed() > self.limit
     }
 
+    /// Returns the time at which the budget is used up, unless that is too far away to represent.
+    pub(super) fn deadline(&self) -> Option<Instant> {
+        self.started_at
+            .checked_add(self.limit.saturating_sub(self.spent))
+    }
+
     /// Returns the reason for skipping the remaining work. A busy machine may be its cause.
     pub(super) fn to_error(&self) -> PrepareError {
         let message = format!(

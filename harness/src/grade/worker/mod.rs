@@ -5,6 +5,7 @@
 //! - `isolation`: what the parent must do to keep submissions apart.
 //! - `notices`: the progress that the worker reports.
 //! - `queue`: replaces workers that die, and retries after faults of the machine.
+//! - `shrinking`: finds smaller runs for the failures of a grade.
 //! - `project`: finds and builds the programs of a submission.
 //! - `given`: the subject of a single `grade`.
 
@@ -15,6 +16,7 @@ mod isolation;
 mod notices;
 mod project;
 mod queue;
+mod shrinking;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -132,56 +134,77 @@ impl<S: SuiteSource, P: Subject> Task for GradeTask<S, P> {
         if self.trust == Trust::Submission {
             os::set_inherited_mark();
         }
-        executor.block_on(async |stop, settings| self.grade(stop, settings).await)
+        self.grade(executor)
     }
 }
 
 impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
-    async fn grade(
-        &self,
-        stop: &mut Cancellation,
-        settings: &Settings,
-    ) -> Result<GradeDocument, FatalError> {
+    fn grade(&self, executor: &mut Executor) -> Result<GradeDocument, FatalError> {
         // Runs and builds announce their own limits. This one covers the work around them.
-        let wall_limit = stop.limits.wall_limit(0.0);
+        let limits = executor.limits();
+        let wall_limit = limits.wall_limit(0.0);
         deadline::start_step(wall_limit);
-        let suite = self.suite.load(settings)?;
-        let mut budget = TimeBudget::start(stop.limits, &self.target.build, self.spent);
-        let preparation = P::prepare(self, &suite, stop.limits, settings);
-        let mut prepared = tokio::select! {
-            prepared = tokio::time::timeout(budget.limit, preparation) => {
-                let prepared = prepared.unwrap_or_else(|_| Err(budget.to_error()));
-                PrepareError::check_lookups().and(prepared)
-            }
-            cause = stop.cancelled() => {
-                return Err(FatalError::new(Exit::Terminated, cause.to_string()));
-            }
-        };
+        let suite = self.suite.load(&executor.settings)?;
+        let budget = TimeBudget::start(limits, &self.target.build, self.spent);
+        let mut prepared = executor
+            .block_on(async |stop, settings| self.prepare(&suite, &budget, stop, settings).await)?;
 
         let document = match &mut prepared {
-            Ok(Prepared { request, doubt, .. }) => {
-                request.dir.clone_from(&self.dir);
-                budget.add_runs(request);
-                let mut observer = NoticeSender::new(self, budget);
-                let document = grade(request, &mut observer, stop, settings).await;
-                match doubt {
-                    // A wrong guess must not become the student's score.
-                    Some(reason) if document.score() == Some(0) && !document.interrupted => {
-                        let error = PrepareError::new(PrepareErrorKind::AmbiguousProgram, reason);
-                        unprepared_grade(&suite, &error)
-                    }
-                    _ => document,
-                }
-            }
+            Ok(prepared) => self.grade_prepared(&suite, prepared, budget, executor),
             Err(error) => unprepared_grade(&suite, error),
         };
 
         deadline::start_step(wall_limit.saturating_mul(suite.items.len() as u32));
-        let document = self.finish(&suite, document, prepared.ok(), settings);
+        let document = self.finish(&suite, document, prepared.ok(), &executor.settings);
         match PrepareError::check_lookups() {
             Ok(()) => Ok(document),
             Err(error) => Ok(unprepared_grade(&suite, &error)),
         }
+    }
+
+    /// Finds and builds the programs. The outer error is a signal.
+    async fn prepare(
+        &self,
+        suite: &Suite,
+        budget: &TimeBudget,
+        stop: &mut Cancellation,
+        settings: &Settings,
+    ) -> Result<Result<Prepared, PrepareError>, FatalError> {
+        let preparation = P::prepare(self, suite, stop.limits, settings);
+        tokio::select! {
+            prepared = tokio::time::timeout(budget.limit, preparation) => {
+                let prepared = prepared.unwrap_or_else(|_| Err(budget.to_error()));
+                Ok(PrepareError::check_lookups().and(prepared))
+            }
+            cause = stop.cancelled() => Err(FatalError::new(Exit::Terminated, cause.to_string())),
+        }
+    }
+
+    fn grade_prepared(
+        &self,
+        suite: &Suite,
+        Prepared { request, doubt, .. }: &mut Prepared,
+        mut budget: TimeBudget,
+        executor: &mut Executor,
+    ) -> GradeDocument {
+        request.dir.clone_from(&self.dir);
+        budget.add_runs(request);
+        let mut observer = NoticeSender::new(self, budget);
+        let mut document = executor
+            .block_on(async |stop, settings| grade(request, &mut observer, stop, settings).await);
+
+        // A wrong guess must not become the student's score.
+        if let Some(reason) = doubt
+            && document.score() == Some(0)
+            && !document.interrupted
+        {
+            let error = PrepareError::new(PrepareErrorKind::AmbiguousProgram, reason);
+            return unprepared_grade(suite, &error);
+        }
+        if self.target.shrinks {
+            shrinking::shrink_failures(&mut document, &mut observer, executor);
+        }
+        document
     }
 
     /// Adds what a student's page needs even if nothing ran, and lets the subject finish.

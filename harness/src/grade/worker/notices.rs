@@ -1,5 +1,6 @@
 //! The progress that a grading worker reports to its parent.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use results::document::ItemResult;
@@ -12,6 +13,7 @@ use workloads::suite::Item;
 use super::budget::TimeBudget;
 use super::{GradeTask, Subject};
 use crate::grade::{GradeObserver, StepOutcome, SuiteSource};
+use crate::program::Program;
 use crate::workers::{RunStatus, send_notice};
 
 /// A call of a [`GradeObserver`], as a message.
@@ -27,12 +29,19 @@ pub(crate) enum GradeNotice {
     Problem(String),
     Calibration(Timing),
     ItemFinish(Box<ItemResult>),
+    /// All items have their points, and failures are about to be shrunk.
+    Scored {
+        points: u32,
+        max_points: u32,
+    },
 }
 
 /// The observer in a worker.
 pub(super) struct NoticeSender<'a, S, P> {
     task: &'a GradeTask<S, P>,
-    budget: TimeBudget,
+    pub(super) budget: TimeBudget,
+    /// The program of each failed run, by its directory.
+    pub(super) failed_programs: BTreeMap<PathBuf, Program>,
     status: RunStatus,
     items: Vec<ItemResult>,
 }
@@ -42,12 +51,13 @@ impl<'a, S: SuiteSource, P: Subject> NoticeSender<'a, S, P> {
         Self {
             task,
             budget,
+            failed_programs: BTreeMap::new(),
             status: RunStatus::default(),
             items: Vec::new(),
         }
     }
 
-    fn send(notice: GradeNotice) {
+    pub(super) fn send(notice: GradeNotice) {
         send_notice::<GradeTask<S, P>>(notice);
     }
 }
@@ -89,6 +99,10 @@ impl<S: SuiteSource, P: Subject> GradeObserver for NoticeSender<'_, S, P> {
         if let Some(status) = self.status.on_event(event) {
             Self::send(GradeNotice::Status(status));
         }
+    }
+
+    fn on_failed_run(&mut self, dir: &Path, program: &Program) {
+        self.failed_programs.insert(dir.to_owned(), program.clone());
     }
 
     fn on_calibration(&mut self, timing: Timing) {

@@ -9,7 +9,7 @@ use engine::plan::Plan;
 use nix::unistd::{AccessFlags, access};
 use results::document::TimeMode;
 use results::outcome::CommandOutcome;
-use results::run_dir::{create_unique_dir, remove_tree};
+use results::run_dir::{create_unique_dir, outermost_run, remove_tree};
 use results::{RunDir, VerdictDocument};
 
 use super::retest::describe_failures;
@@ -58,7 +58,10 @@ impl Replayer<'_> {
         recorded.verify_journal()?;
         let dir = match &self.out {
             Some(out) => out.clone(),
-            None => create_replay_dir(recorded.directory.path().parent(), &recorded.plan)?,
+            None => {
+                let original = outermost_run(recorded.directory.path());
+                create_replay_dir(original.parent(), &recorded.plan)?
+            }
         };
         let mut verdict = self.record(recorded.plan.clone(), &dir, "replay")?;
         if let Some(reason) = incomparable_reason(recorded, &verdict) {

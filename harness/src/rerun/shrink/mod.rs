@@ -7,54 +7,55 @@
 //!
 //! - `step` defines the parts of a plan and how each is reduced.
 //! - `size` measures a plan, for reports.
-//! - `failure_signature` identifies the failure that a smaller run must reproduce.
+//! - `target` identifies the failure that a smaller run must reproduce.
 //! - `premises` protects the parts of a scenario that the failed check depends on.
+//! - `trace` collects what a run has done.
+//! - `candidates` runs plans, and keeps the files of the best one.
+//! - `runner` searches thoroughly, for the command `shrink`.
+//! - `quick` searches within a small budget, before a failure is reported.
 //! - [`report`] formats the result.
-//! - `issued_ops` collects the operations that a run issued.
 
-mod failure_signature;
-mod issued_ops;
+mod candidates;
 mod premises;
+pub(crate) mod quick;
 pub mod report;
 pub(crate) mod runner;
 mod size;
 mod step;
+mod target;
+mod trace;
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use engine::plan::Plan;
+use results::document::FaultFreeOutcome;
 use strum::VariantArray;
 
-pub use failure_signature::{FailureSignature, NoFailureError};
-pub use issued_ops::OperationCollector;
 use premises::Premises;
 pub use size::PlanSize;
-use step::ShrinkStep;
+pub use step::ShrinkStep;
+pub use target::Target;
+pub use trace::{IssuedOp, OperationId, RunTrace, TraceCollector};
 
-/// Identifies an operation of the main phase by (client index, operation number).
-pub type OperationId = (usize, u64);
+/// The outcome of running a candidate plan: its trace, if it has reproduced the failure.
+pub type TrialOutcome = Result<RunTrace, Miss>;
 
-/// The parts of a run that its plan does not list.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct RunTrace {
-    /// The operations that were issued in the main phase.
-    pub operations: Vec<OperationId>,
-    /// The thread switches of exploration, as (ID, length in nanoseconds).
-    pub switches: Vec<(u64, u64)>,
-    /// The indices of the planned faults that never started.
-    pub idle_faults: BTreeSet<usize>,
+/// The outcome of a candidate plan that has not reproduced the failure.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Miss {
+    /// Every check has passed.
+    Passed,
+    /// The worst finding is another one.
+    OtherFailure,
+    /// The run has shown nothing.
+    Undecided,
 }
 
-/// The outcome of running a candidate plan.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum TrialOutcome {
-    /// The failure was reproduced.
-    Reproduced(RunTrace),
-    /// The failure was not reproduced.
-    NotReproduced,
-}
+/// A function that runs a candidate plan, given the state of the search. It returns `None` to
+/// cancel the search.
+type RunCandidate<'a> = &'a mut dyn FnMut(&Plan, &Shrinker) -> Option<TrialOutcome>;
 
-/// The total reduction achieved by one shrinking step.
+/// The total reduction of one part of the plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StepSummary {
     /// The name of the part that was reduced.
@@ -63,7 +64,7 @@ pub struct StepSummary {
     pub from: String,
     /// The size of that part in the smallest plan.
     pub to: String,
-    /// Number of runs that the step used.
+    /// Number of runs that its steps used.
     pub runs: u32,
 }
 
@@ -74,8 +75,8 @@ pub struct Shrinker {
     original_trace: RunTrace,
     best: Plan,
     trace: RunTrace,
-    /// Hashes of the plans that did not reproduce the failure.
-    passed: BTreeSet<[u8; 32]>,
+    /// The outcomes of the plans that were rejected, by their hashes.
+    misses: BTreeMap<[u8; 32], Miss>,
     /// Number of runs so far, by step.
     runs: [u32; ShrinkStep::VARIANTS.len()],
     /// Whether the caller cancelled the search.
@@ -92,7 +93,7 @@ impl Shrinker {
             original_trace: trace.clone(),
             best: plan,
             trace,
-            passed: BTreeSet::new(),
+            misses: BTreeMap::new(),
             runs: [0; ShrinkStep::VARIANTS.len()],
             is_cancelled: false,
             premises: Premises::default(),
@@ -101,48 +102,63 @@ impl Shrinker {
 
     /// Restricts the search to plans in which a correct program would not show `failure`.
     #[must_use]
-    pub fn for_failure(mut self, failure: &FailureSignature) -> Self {
+    pub fn for_failure(mut self, failure: &Target) -> Self {
         self.premises = Premises::of_check(&self.best, &failure.check);
         self
     }
 
     /// Repeats all steps until none of them reduces the plan further. Returns false if the search
     /// was cancelled first.
-    ///
-    /// `run` receives a candidate plan and the current state of the search. It runs the plan and
-    /// returns the outcome, or returns `None` to cancel the search.
-    pub fn shrink(&mut self, mut run: impl FnMut(&Plan, &Self) -> Option<TrialOutcome>) -> bool {
+    pub fn shrink(&mut self, run: RunCandidate<'_>) -> bool {
         loop {
             let before = self.best.clone();
-            for (step_index, step) in ShrinkStep::VARIANTS.iter().enumerate() {
-                let best = self.best.clone();
-                let trace = self.trace.clone();
-                step.reduce(&best, &trace, &mut |edit| {
-                    self.try_candidate(edit(&self.best), step_index, &mut run)
-                });
-            }
-
-            if self.is_cancelled {
-                return false;
-            }
-            if self.best == before {
-                return true;
+            self.apply(ShrinkStep::VARIANTS, run);
+            if self.is_cancelled || self.best == before {
+                return !self.is_cancelled;
             }
         }
     }
 
+    /// Applies each of `steps` once.
+    pub fn apply(&mut self, steps: &[ShrinkStep], run: RunCandidate<'_>) {
+        for &step in steps {
+            let best = self.best.clone();
+            let trace = self.trace.clone();
+            step.reduce(&best, &trace, &mut |edit| {
+                self.try_candidate(edit(&self.best), step, run)
+            });
+        }
+    }
+
+    /// Finds out whether the smallest run needs its faults, even if the search was cancelled.
+    /// Returns `None` if the original run had none, or if there is no answer.
+    pub fn test_without_faults(&mut self, run: RunCandidate<'_>) -> Option<FaultFreeOutcome> {
+        if !self.original.has_faults() {
+            return None;
+        }
+        if self.best.has_faults() {
+            let was_cancelled = std::mem::take(&mut self.is_cancelled);
+            self.apply(&[ShrinkStep::AllFaults], run);
+            self.is_cancelled |= was_cancelled;
+        }
+        if !self.best.has_faults() {
+            return Some(FaultFreeOutcome::SameFailure);
+        }
+
+        match self.misses.get(&plan_hash(&self.best.without_faults()))? {
+            Miss::Passed => Some(FaultFreeOutcome::Passes),
+            Miss::OtherFailure => Some(FaultFreeOutcome::OtherFailure),
+            Miss::Undecided => None,
+        }
+    }
+
     /// Returns true if `plan` reproduces the failure, and then keeps it as the best plan.
-    fn try_candidate(
-        &mut self,
-        plan: Plan,
-        step_index: usize,
-        run: &mut dyn FnMut(&Plan, &Self) -> Option<TrialOutcome>,
-    ) -> bool {
+    fn try_candidate(&mut self, plan: Plan, step: ShrinkStep, run: RunCandidate<'_>) -> bool {
         if plan == self.best {
             return true;
         }
         if self.is_cancelled
-            || self.passed.contains(&plan_hash(&plan))
+            || self.misses.contains_key(&plan_hash(&plan))
             || !self.premises.hold(&self.original, &plan)
         {
             return false;
@@ -152,25 +168,22 @@ impl Shrinker {
             self.is_cancelled = true;
             return false;
         };
-        self.runs[step_index] += 1;
+        self.runs[step as usize] += 1;
 
         match outcome {
             // With fewer faults, fewer requests time out, and the clients get further.
-            TrialOutcome::Reproduced(trace) if trace.operations.len() > self.max_operations() => {
-                self.passed.insert(plan_hash(&plan));
-                self.try_candidate(
-                    plan.with_operations(&self.trace.operations),
-                    step_index,
-                    run,
-                )
+            Ok(trace) if trace.operations.len() > self.max_operations() => {
+                self.misses.insert(plan_hash(&plan), Miss::Undecided);
+                let operations = self.trace.select(|_| true);
+                self.try_candidate(plan.with_operations(&operations), step, run)
             }
-            TrialOutcome::Reproduced(trace) => {
+            Ok(trace) => {
                 self.best = plan;
                 self.trace = trace;
                 true
             }
-            TrialOutcome::NotReproduced => {
-                self.passed.insert(plan_hash(&plan));
+            Err(miss) => {
+                self.misses.insert(plan_hash(&plan), miss);
                 false
             }
         }
@@ -202,21 +215,25 @@ impl Shrinker {
         (original, smallest)
     }
 
-    /// Returns a summary of each step that ran at least one plan.
+    /// Returns a summary for each part of the plan whose steps ran at least one candidate.
     #[must_use]
     pub fn step_summaries(&self) -> Vec<StepSummary> {
-        ShrinkStep::VARIANTS
-            .iter()
-            .copied()
-            .zip(self.runs)
-            .filter(|(_, runs)| *runs > 0)
-            .map(|(step, runs)| StepSummary {
-                step: step.into(),
-                from: step.format_size(&self.original, &self.original_trace),
-                to: step.format_size(&self.best, &self.trace),
-                runs,
-            })
-            .collect()
+        let mut summaries: Vec<StepSummary> = Vec::new();
+        for (step, runs) in ShrinkStep::VARIANTS.iter().zip(self.runs) {
+            let part = step.part();
+            match summaries.iter_mut().find(|summary| summary.step == part) {
+                Some(summary) => summary.runs += runs,
+                None => summaries.push(StepSummary {
+                    step: part,
+                    from: step.format_size(&self.original, &self.original_trace),
+                    to: step.format_size(&self.best, &self.trace),
+                    runs,
+                }),
+            }
+        }
+
+        summaries.retain(|summary| summary.runs > 0);
+        summaries
     }
 }
 

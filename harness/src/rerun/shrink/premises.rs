@@ -44,6 +44,7 @@ impl Premises {
         }
 
         let keeps_load = candidate.omitted_ops == original.omitted_ops
+            && candidate.script == original.script
             && candidate.options.time_limit >= original.options.time_limit;
         let keeps_faults = original
             .faults

@@ -6,19 +6,24 @@ use results::VerdictDocument;
 use results::render::{Style, render_list, wrap_to_terminal};
 use serde_json::{Value, json};
 
+use super::runner::ShrunkRun;
 use super::{PlanSize, Shrinker, StepSummary};
 
-/// Formats the table of shrinking steps, the summary and the remaining faults. `complete` is
-/// whether the search ended by itself.
-#[must_use]
-pub fn format_report(shrinker: &Shrinker, complete: bool, style: Style) -> String {
+/// Formats the table of shrinking steps, the summary and the remaining faults.
+pub(crate) fn format_report(shrunk: &ShrunkRun, style: Style) -> String {
+    let shrinker = &shrunk.shrinker;
+    let mut summary = format_summary(shrinker, shrunk.is_complete);
+    if let Some(outcome) = shrunk.without_faults {
+        summary += &format!(" {}", outcome.describe());
+    }
+
     let cells =
         |row: StepSummary| vec![row.step.to_owned(), row.from, row.to, row.runs.to_string()];
     let rows: Vec<Vec<String>> = shrinker.step_summaries().into_iter().map(cells).collect();
     format!(
         "{}\n{}{}",
         render_list(&["step", "from", "to", "runs"], &rows, style),
-        wrap_to_terminal(&format_summary(shrinker, complete), style),
+        wrap_to_terminal(&summary, style),
         format_remaining_faults(shrinker.best()),
     )
 }
@@ -123,17 +128,11 @@ fn size_to_json(size: PlanSize) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rerun::shrink::{OperationId, RunTrace, TrialOutcome};
+    use crate::rerun::shrink::Miss;
+    use crate::rerun::shrink::tests::trace;
     use workloads::RunOptions;
     use workloads::fault::Fault;
     use workloads::random::Seed;
-
-    fn trace(operations: Vec<OperationId>) -> RunTrace {
-        RunTrace {
-            operations,
-            ..RunTrace::default()
-        }
-    }
 
     #[test]
     fn summary_reports_reduction_and_limits() {
@@ -150,7 +149,7 @@ mod tests {
         let mut shrinker = Shrinker::new(plan, trace(vec![(0, 0), (1, 0)]));
         insta::assert_snapshot!(format_summary(&shrinker, true));
 
-        assert!(shrinker.shrink(|_, _| Some(TrialOutcome::NotReproduced)));
+        assert!(shrinker.shrink(&mut |_, _| Some(Err(Miss::Passed))));
         let faults = format_remaining_faults(shrinker.best());
         assert!(faults.contains("Remaining faults"), "{faults}");
         assert_eq!(
@@ -159,10 +158,9 @@ mod tests {
         );
 
         let mut shrinker = Shrinker::new(shrinker.best().clone(), trace(vec![(0, 0), (1, 0)]));
-        let cancel_after_one_run = |_: &Plan, state: &Shrinker| {
-            (state.run_count() == 0).then(|| TrialOutcome::Reproduced(trace(vec![(0, 0)])))
-        };
-        assert!(!shrinker.shrink(cancel_after_one_run));
+        let mut cancel_after_one_run =
+            |_: &Plan, state: &Shrinker| (state.run_count() == 0).then(|| Ok(trace(vec![(0, 0)])));
+        assert!(!shrinker.shrink(&mut cancel_after_one_run));
         insta::assert_snapshot!(format_summary(&shrinker, false));
     }
 }

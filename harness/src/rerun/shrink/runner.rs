@@ -1,30 +1,25 @@
-//! Runs shrink candidates and keeps the smallest one that fails.
+//! Searches thoroughly for the smallest run that fails.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Instant;
 
-use engine::plan::Plan;
+use checker::Verdict;
+use results::document::FaultFreeOutcome;
 use results::outcome::CommandOutcome;
-use results::run_dir::remove_tree;
+use results::run_dir::outermost_run;
 use results::{Exit, RunDir, VerdictDocument};
 use sandbox::lookup;
-use workloads::Event;
 
+use super::candidates::{CandidateRunner, OutputDirs, now};
 use super::report::to_json;
-use super::{
-    FailureSignature, NoFailureError, OperationCollector, RunTrace, Shrinker, TrialOutcome,
-};
+use super::{Miss, Shrinker, Target};
 use crate::driver::virtual_time::Probes;
 use crate::error::FatalError;
 use crate::program::{Program, Settings};
-use crate::rerun::replay::runner::move_run;
-use crate::rerun::{Rerun, SearchLimits};
+use crate::rerun::SearchLimits;
 use crate::run::recorded_run::RecordedRun;
 use crate::run::report::save_html;
-use crate::run::{Comparison, EventCallback, RunLocation, compare_runs, log_paths, replay_command};
-use crate::supervisor::ClockMode;
+use crate::run::{Comparison, compare_runs, log_paths, replay_command};
 use crate::workers::Executor;
 
 /// The result of shrinking a run.
@@ -34,6 +29,7 @@ pub(crate) struct ShrunkRun {
     pub(crate) verdict: VerdictDocument,
     /// Whether the search finished before it reached a limit.
     pub(crate) is_complete: bool,
+    pub(crate) without_faults: Option<FaultFreeOutcome>,
     /// Whether a second run of the smallest plan had the same journal.
     pub(crate) is_reproducible: bool,
 }
@@ -54,18 +50,19 @@ pub(crate) fn shrink(
 
     let out = match out {
         Some(out) => out,
-        None => claim_sibling(recorded.directory.path(), "-shrunk")?,
+        None => claim_sibling(outermost_run(recorded.directory.path()), "-shrunk")?,
     };
+    let candidate = claim_sibling(&out, "~")?;
     let started_at = now();
     let mut runner = CandidateRunner {
         deadline: started_at.checked_add(limits.timeout),
         executor,
         program,
-        dirs: OutputDirs::new(out)?,
+        dirs: OutputDirs::new(out, candidate)?,
         target,
     };
 
-    let outcome = runner.try_candidate(&recorded.plan, "original run", usize::MAX)?;
+    let original = runner.try_candidate(&recorded.plan, "original run", usize::MAX)?;
     // Leave time for the run that verifies the result.
     runner.deadline = started_at.checked_add(limits.timeout.saturating_sub(started_at.elapsed()));
     if runner.is_out_of_time() {
@@ -75,7 +72,7 @@ pub(crate) fn shrink(
             format!("cannot shrink within {timeout_s} s: the runs are too slow. Raise --timeout.");
         return Err(FatalError::new(Exit::Unknown, text));
     }
-    let TrialOutcome::Reproduced(trace) = outcome else {
+    let Ok(trace) = original.outcome else {
         runner.executor.check_signal()?;
         return Err(not_reproduced_error(
             recorded,
@@ -85,9 +82,11 @@ pub(crate) fn shrink(
     };
 
     let mut shrinker = Shrinker::new(recorded.plan.clone(), trace).for_failure(&runner.target);
-    let is_complete = runner.search(&mut shrinker, limits.max_runs)?;
+    let is_complete = search(&mut runner, &mut shrinker, limits.max_runs)?;
+    // A complete search has tried this already.
+    let without_faults = shrinker.test_without_faults(&mut |_, _| None);
     runner.deadline = None;
-    let verdict = runner.dirs.finalize(&shrinker, &runner.executor.settings)?;
+    let verdict = finalize(&runner.dirs.best, &shrinker, &runner.executor.settings)?;
     if let Err(error) = runner.executor.check_signal() {
         let hint = format!("The smallest run so far is in {}", verdict.run_dir);
         return Err(error.with_hint(&hint));
@@ -110,30 +109,33 @@ pub(crate) fn shrink(
         shrinker,
         verdict,
         is_complete,
+        without_faults,
         is_reproducible: matches!(comparison, Comparison::Identical { .. }),
     })
 }
 
-#[expect(clippy::disallowed_methods, reason = "--timeout is real time")]
-fn now() -> Instant {
-    Instant::now()
-}
-
 /// Returns the failure that a shrunk run must reproduce.
-pub(crate) fn shrink_target(recorded: &RecordedRun) -> Result<FailureSignature, FatalError> {
-    let signature = match &recorded.verdict {
-        Some(verdict) => FailureSignature::from_verdict(verdict),
-        None => Err(NoFailureError::Stopped),
+pub(crate) fn shrink_target(recorded: &RecordedRun) -> Result<Target, FatalError> {
+    let reason = match &recorded.verdict {
+        None => "the run was stopped before it reached a verdict".to_owned(),
+        Some(run) if let Some(target) = Target::from_checks(&run.checks) => return Ok(target),
+        Some(run) if run.verdict == Verdict::Unknown => format!(
+            "its result is UNKNOWN ({}), and only a failed run can be shrunk",
+            run.summary
+        ),
+        Some(run) => format!(
+            "its result is {}, and only a failed run can be shrunk",
+            run.verdict.label()
+        ),
     };
-    signature.map_err(|reason| {
-        let run = recorded.directory.path().display();
-        FatalError::new(Exit::BadData, format!("cannot shrink {run}: {reason}."))
-    })
+    let run = recorded.directory.path().display();
+    let message = format!("cannot shrink {run}: {reason}.");
+    Err(FatalError::new(Exit::BadData, message))
 }
 
 fn not_reproduced_error(
     recorded: &RecordedRun,
-    target: &FailureSignature,
+    target: &Target,
     settings: &Settings,
 ) -> FatalError {
     let run = recorded.directory.path().display();
@@ -164,152 +166,52 @@ fn claim_sibling(dir: &Path, suffix: &str) -> std::io::Result<PathBuf> {
     Ok(sibling)
 }
 
-/// A runner that tests candidate plans for the target failure.
-struct CandidateRunner<'a> {
-    executor: &'a mut Executor,
-    program: &'a Program,
-    dirs: OutputDirs,
-    target: FailureSignature,
-    /// The real time at which a run in progress is stopped.
-    deadline: Option<Instant>,
-}
+/// Runs the candidates that the shrinker proposes. Returns `false` if a limit or a signal stopped
+/// the search early.
+fn search(
+    runner: &mut CandidateRunner<'_>,
+    shrinker: &mut Shrinker,
+    max_runs: u32,
+) -> Result<bool, FatalError> {
+    let mut fatal_error = None;
+    let is_complete = shrinker.shrink(&mut |candidate, state| {
+        let is_interrupted = runner.executor.signal_exit().is_some();
+        if state.run_count() >= max_runs || runner.is_out_of_time() || is_interrupted {
+            return None;
+        }
 
-impl CandidateRunner<'_> {
-    fn run(
-        &mut self,
-        plan: &Plan,
-        label: &str,
-        on_event: EventCallback<'_>,
-        probes: &mut Probes,
-    ) -> Result<VerdictDocument, FatalError> {
-        self.executor.stop_runs_at(self.deadline);
-        let result = Rerun::new(plan.clone(), self.program).record(
-            &RunLocation::Exact(self.dirs.candidate.clone()),
-            ClockMode::Auto,
-            label,
-            on_event,
-            self.executor,
-            probes,
+        let (_, size) = state.sizes();
+        let label = format!(
+            "attempt {} (smallest so far: {size})",
+            state.run_count() + 1
         );
-        self.executor.stop_runs_at(None);
-        result
-    }
-
-    fn is_out_of_time(&self) -> bool {
-        self.deadline.is_some_and(|deadline| now() >= deadline)
-    }
-
-    /// Runs a candidate. If it reproduces the failure and is not too large, it becomes the best.
-    fn try_candidate(
-        &mut self,
-        plan: &Plan,
-        label: &str,
-        max_operations: usize,
-    ) -> Result<TrialOutcome, FatalError> {
-        let mut issued = OperationCollector::new(plan);
-        let mut probes = Probes::default();
-        let mut idle_faults = BTreeSet::from_iter(0..plan.faults.len());
-        let mut on_event = |event: &Event| {
-            issued.on_event(event);
-            if let Event::Fault(fault) = event {
-                idle_faults.remove(&fault.id);
+        let result = runner.try_candidate(candidate, &label, state.max_operations());
+        match result.map(|run| run.outcome) {
+            Ok(Err(Miss::Undecided)) if runner.is_out_of_time() => None,
+            Ok(Err(_)) if runner.executor.signal_exit().is_some() => None,
+            Ok(outcome) => Some(outcome),
+            Err(error) => {
+                fatal_error = Some(error);
+                None
             }
-        };
-        let verdict = self.run(plan, label, &mut on_event, &mut probes)?;
-        if verdict.is_interrupted()
-            || self.is_out_of_time()
-            || !self.target.matches(&verdict.checks)
-        {
-            return Ok(TrialOutcome::NotReproduced);
         }
+    });
 
-        let operations = issued.into_operations();
-        if operations.len() <= max_operations {
-            move_run(
-                &self.dirs.candidate,
-                &self.dirs.best,
-                &self.executor.settings,
-            )?;
-        }
-        let switches = probes
-            .switches
-            .iter()
-            .map(|switch| (switch.id, switch.duration))
-            .collect();
-        Ok(TrialOutcome::Reproduced(RunTrace {
-            operations,
-            switches,
-            idle_faults,
-        }))
-    }
-
-    /// Runs the candidates that the shrinker proposes. Returns `false` if a limit or a signal
-    /// stopped the search early.
-    fn search(&mut self, shrinker: &mut Shrinker, max_runs: u32) -> Result<bool, FatalError> {
-        let mut fatal_error = None;
-        let is_complete = shrinker.shrink(|candidate, state| {
-            if state.run_count() >= max_runs || self.is_out_of_time() {
-                return None;
-            }
-
-            let (_, size) = state.sizes();
-            let label = format!(
-                "attempt {} (smallest so far: {size})",
-                state.run_count() + 1
-            );
-            match self.try_candidate(candidate, &label, state.max_operations()) {
-                Ok(_) if self.executor.signal_exit().is_some() => None,
-                Ok(TrialOutcome::NotReproduced) if self.is_out_of_time() => None,
-                Ok(outcome) => Some(outcome),
-                Err(error) => {
-                    fatal_error = Some(error);
-                    None
-                }
-            }
-        });
-
-        match fatal_error {
-            Some(error) => Err(error),
-            None => Ok(is_complete),
-        }
+    match fatal_error {
+        Some(error) => Err(error),
+        None => Ok(is_complete),
     }
 }
 
-/// The run directories of the best run so far and of the current candidate.
-struct OutputDirs {
-    best: PathBuf,
-    candidate: PathBuf,
-}
-
-impl OutputDirs {
-    /// Creates the directory `best`. Candidates use the same path with `~` appended.
-    fn new(best: PathBuf) -> Result<Self, FatalError> {
-        // Fail before the search starts if the directory cannot be created.
-        RunDir::create_at(&best)?;
-        let candidate = claim_sibling(&best, "~")?;
-        Ok(Self { best, candidate })
-    }
-
-    /// Writes `shrink.json` to the best run, and returns its verdict.
-    fn finalize(
-        &self,
-        shrinker: &Shrinker,
-        settings: &Settings,
-    ) -> Result<VerdictDocument, FatalError> {
-        let directory = RunDir::open(&self.best)?;
-        let mut verdict = directory.read_verdict()?;
-        verdict.replay = replay_command(&self.best, settings);
-        directory.write_shrink_log(&to_json(shrinker, &verdict))?;
-        Ok(verdict)
-    }
-}
-
-impl Drop for OutputDirs {
-    fn drop(&mut self) {
-        // Ignore errors: the candidate directory may not exist.
-        let _ = remove_tree(&self.candidate);
-        if !lookup::exists(self.best.join(results::run_dir::VERDICT_FILE)) {
-            let _ = fs::remove_dir(&self.best);
-        }
-    }
+/// Writes `shrink.json` to the best run, and returns its verdict.
+fn finalize(
+    best: &Path,
+    shrinker: &Shrinker,
+    settings: &Settings,
+) -> Result<VerdictDocument, FatalError> {
+    let directory = RunDir::open(best)?;
+    let mut verdict = directory.read_verdict()?;
+    verdict.replay = replay_command(best, settings);
+    directory.write_shrink_log(&to_json(shrinker, &verdict))?;
+    Ok(verdict)
 }

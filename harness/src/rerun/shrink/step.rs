@@ -1,46 +1,91 @@
 //! The shrinking steps, each of which reduces one part of a plan.
 
+use std::collections::BTreeSet;
+
 use checker::{Budget, delta_debug};
 use engine::plan::{Plan, PlannedFault};
-use strum::{IntoStaticStr, VariantArray};
+use strum::VariantArray;
 use workloads::options::Liveness;
 use workloads::resolve_scenario;
 
-use super::RunTrace;
 use super::size::PlanSize;
+use super::{OperationId, RunTrace};
 
-/// One part of a plan that can be reduced. Steps are tried in the order of declaration.
+/// One way to reduce a plan. A thorough search tries the steps in the order of declaration.
 ///
-/// Nodes come first, because almost any subset of nodes reproduces the failure while many faults
-/// and operations remain. The next steps make later runs cheaper. Operations come before fault
-/// durations because there are more of them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr, VariantArray)]
-#[strum(serialize_all = "lowercase")]
-pub(super) enum ShrinkStep {
+/// The big steps come first, because each costs only a few runs. Nodes precede operations, because
+/// almost any subset of nodes reproduces the failure while many operations remain. Removing single
+/// operations takes the most runs, so it starts from the shortest main phase.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, VariantArray)]
+pub enum ShrinkStep {
+    /// Removes all faults at once.
+    AllFaults,
+    /// Removes nodes.
     Nodes,
+    /// Turns exploration off.
+    FairSchedule,
+    /// Keeps only the operations of the anomaly.
+    Witness,
+    /// Removes the operations after the last one of the anomaly.
+    Prefix,
+    /// Keeps only the operations on the keys of the anomaly.
+    Keys,
+    /// Does the same with a script of their requests. A generator that depends on responses would
+    /// send other requests if any is omitted.
+    Script,
+    /// Removes all operations of one function, except those of the anomaly.
+    Functions,
+    /// Removes all random faults of one kind.
+    FaultKinds,
+    /// Removes single faults.
     Faults,
-    #[strum(serialize = "time")]
-    TimeLimit,
-    Operations,
-    #[strum(serialize = "fault duration")]
-    FaultDurations,
+    /// Makes the network reliable, or its latency simple.
     Network,
-    #[strum(serialize = "thread switches")]
-    Schedule,
+    /// Shortens the main phase.
+    TimeLimit,
+    /// Removes single operations.
+    Operations,
+    /// Shortens the faults.
+    FaultDurations,
+    /// Removes single thread switches.
+    Switches,
 }
 
 impl ShrinkStep {
+    /// Returns the name of the part of a plan that this step reduces.
+    pub(super) fn part(self) -> &'static str {
+        match self {
+            Self::AllFaults | Self::FaultKinds | Self::Faults => "faults",
+            Self::Nodes => "nodes",
+            Self::FairSchedule | Self::Switches => "thread switches",
+            Self::Witness
+            | Self::Prefix
+            | Self::Keys
+            | Self::Script
+            | Self::Functions
+            | Self::Operations => "operations",
+            Self::Network => "network",
+            Self::TimeLimit => "time",
+            Self::FaultDurations => "fault duration",
+        }
+    }
+
     /// Formats the size of this step's part of `plan`.
     pub(super) fn format_size(self, plan: &Plan, trace: &RunTrace) -> String {
         let size = PlanSize::new(plan, trace.operations.len());
         match self {
-            Self::Faults => size.faults.to_string(),
+            Self::AllFaults | Self::FaultKinds | Self::Faults => size.faults.to_string(),
             Self::Nodes => size.nodes.to_string(),
             Self::TimeLimit => size.format_time_limit(),
-            Self::Operations => size.operations.to_string(),
+            Self::Witness
+            | Self::Prefix
+            | Self::Keys
+            | Self::Script
+            | Self::Functions
+            | Self::Operations => size.operations.to_string(),
             Self::FaultDurations => super::size::format_fault_duration(plan),
             Self::Network => super::size::describe_network(plan),
-            Self::Schedule => match plan.options.explore {
+            Self::FairSchedule | Self::Switches => match plan.options.explore {
                 Some(_) => trace.switches.len().to_string(),
                 None => "fair schedule".to_owned(),
             },
@@ -59,6 +104,7 @@ const FAULT_DURATION_PARTS: u64 = 4;
 const NETWORK_REDUCTIONS: &[fn(&Plan) -> Plan] = &[
     |plan| plan.with_default_latency().with_reliable_network(),
     Plan::with_reliable_network,
+    Plan::without_duplicates,
     Plan::with_default_latency,
     Plan::with_constant_latency,
 ];
@@ -71,11 +117,26 @@ impl ShrinkStep {
     /// Minimizes this step's part of the plan, testing each candidate with `fails`.
     pub(super) fn reduce(self, plan: &Plan, trace: &RunTrace, fails: TryEdit<'_>) {
         match self {
-            Self::Faults => shrink_faults(plan, trace, fails),
-            Self::Nodes if !can_remove_nodes(plan) => {}
-            Self::Nodes => shrink_number(1, plan.layout.ids.len() as u64, u64::MAX, |count| {
-                fails(&|plan| plan.with_node_count(count as usize))
+            Self::AllFaults => {
+                fails(&Plan::without_faults);
+            }
+            Self::Nodes => shrink_nodes(plan, fails),
+            Self::FairSchedule => {
+                fails(&Plan::with_fair_schedule);
+            }
+            Self::Witness => keep_only(&trace.select(|op| op.is_witness), trace, fails),
+            Self::Prefix => keep_only(&trace.up_to_witness(), trace, fails),
+            Self::Keys => keep_only(&trace.select(|op| op.has_witness_key), trace, fails),
+            Self::Script => {
+                if let Some(script) = trace.script_of_witness_keys() {
+                    fails(&|plan| plan.with_script(script.clone()));
+                }
+            }
+            Self::Functions => remove_functions(trace, fails),
+            Self::FaultKinds => shrink_list(&plan.options.nemesis, |kinds| {
+                fails(&|plan| plan.with_fault_kinds(kinds))
             }),
+            Self::Faults => shrink_faults(plan, trace, fails),
             // Tests take as long as they need.
             Self::TimeLimit if plan.layout.is_driven_by_tests() => {}
             Self::TimeLimit => {
@@ -84,9 +145,7 @@ impl ShrinkStep {
                     fails(&|plan| plan.with_time_limit_ms(limit_ms))
                 });
             }
-            Self::Operations => shrink_list(&trace.operations, |operations| {
-                fails(&|plan| plan.with_operations(operations))
-            }),
+            Self::Operations => shrink_operations(trace, fails),
             Self::FaultDurations => {
                 for (index, fault) in plan.faults.iter().enumerate() {
                     shrink_number(1, fault.duration_ms(), FAULT_DURATION_PARTS, |length_ms| {
@@ -99,16 +158,78 @@ impl ShrinkStep {
                     fails(edit);
                 }
             }
-            Self::Schedule => {
-                let is_fair = fails(&Plan::with_fair_schedule);
-                if !is_fair {
-                    shrink_list(&trace.switches, |switches| {
-                        fails(&|plan| plan.with_switches(switches))
-                    });
-                }
-            }
+            Self::Switches if plan.options.explore.is_none() => {}
+            Self::Switches => shrink_list(&trace.switches, |switches| {
+                fails(&|plan| plan.with_switches(switches))
+            }),
         }
     }
+}
+
+/// Tries the smallest clusters first, because they are the cheapest.
+fn shrink_nodes(plan: &Plan, fails: TryEdit<'_>) {
+    let count = plan.options.node_count;
+    let counts = BTreeSet::from([1, 2, 3, count / 2, count.saturating_sub(1)]);
+    for &smaller in counts.range(min_node_count(plan).min(count)..count) {
+        if fails(&|plan| plan.with_node_count(smaller)) {
+            return;
+        }
+    }
+}
+
+/// Returns the number of nodes that `plan` must keep.
+fn min_node_count(plan: &Plan) -> usize {
+    let ids = &plan.layout.ids;
+    let Ok(scenario) = resolve_scenario(&plan.options) else {
+        return ids.len();
+    };
+    // The nodes that stay broken must remain a minority.
+    let needs_majority = plan.options.liveness == Some(Liveness::Majority);
+    let Some(text) = &scenario.text else {
+        return if needs_majority { ids.len() } else { 1 };
+    };
+    if needs_majority || scenario.has_network() || !scenario.checks.is_empty() {
+        return ids.len();
+    }
+
+    // A request or a fault that names a node makes no sense without it.
+    let last_named = ids.iter().rposition(|id| text.contains(id.as_str()));
+    last_named.map_or(1, |index| index + 1)
+}
+
+fn keep_only(kept: &[OperationId], trace: &RunTrace, fails: TryEdit<'_>) {
+    if !kept.is_empty() && kept.len() < trace.operations.len() {
+        fails(&|plan| plan.with_operations(kept));
+    }
+}
+
+fn remove_functions(trace: &RunTrace, fails: TryEdit<'_>) {
+    let others = trace.operations.iter().filter(|op| !op.is_witness);
+    let functions = BTreeSet::from_iter(others.map(|op| &op.f));
+    if functions.len() < 2 {
+        return;
+    }
+
+    let mut removed = BTreeSet::new();
+    for function in functions {
+        removed.insert(function);
+        let kept = trace.select(|op| op.is_witness || !removed.contains(&op.f));
+        if !fails(&|plan| plan.with_operations(&kept)) {
+            removed.remove(function);
+        }
+    }
+}
+
+/// Removes operations outside the witness first, because few runs fail without the others.
+fn shrink_operations(trace: &RunTrace, fails: TryEdit<'_>) {
+    let mut fails_with = |kept: &[OperationId]| fails(&|plan| plan.with_operations(kept));
+    let witness = trace.select(|op| op.is_witness);
+    let others = trace.select(|op| !op.is_witness);
+
+    let others = delta_debug(others, &Budget::DEFAULT, |kept| {
+        fails_with(&[&witness, kept].concat())
+    });
+    shrink_list(&witness, |kept| fails_with(&[kept, &others].concat()));
 }
 
 /// Removes the faults that never started in one attempt, and then as many others as possible.
@@ -123,16 +244,6 @@ fn shrink_faults(plan: &Plan, trace: &RunTrace, fails: TryEdit<'_>) {
     }
     let are_enough = fails_with(&started);
     shrink_list(if are_enough { &started } else { &plan.faults }, fails_with);
-}
-
-/// Returns whether the number of nodes in `plan` may be reduced.
-fn can_remove_nodes(plan: &Plan) -> bool {
-    // The tables of a scenario refer to its nodes.
-    let is_plain_workload =
-        resolve_scenario(&plan.options).is_ok_and(|scenario| scenario.text.is_none());
-    // The nodes that stay broken must remain a minority.
-    let needs_majority = plan.options.liveness == Some(Liveness::Majority);
-    is_plain_workload && !needs_majority
 }
 
 fn shrink_list<T: Clone>(items: &[T], fails: impl FnMut(&[T]) -> bool) {

@@ -72,12 +72,12 @@ fn plan(seed: u64) -> Plan {
 
 fn shrink(plan: &Plan, oracle: &FailureOracle) -> Shrinker {
     let mut shrinker = Shrinker::new(plan.clone(), trace(issued_operations(plan)));
-    let is_complete = shrinker.shrink(|candidate, state| {
+    let is_complete = shrinker.shrink(&mut |candidate, state| {
         assert!(state.run_count() < 2000, "shrinking does not terminate");
         Some(if oracle.fails(candidate) {
-            TrialOutcome::Reproduced(trace(issued_operations(candidate)))
+            Ok(trace(issued_operations(candidate)))
         } else {
-            TrialOutcome::NotReproduced
+            Err(Miss::Passed)
         })
     });
     assert!(is_complete);
@@ -145,12 +145,12 @@ fn removing_faults_never_adds_operations() {
 
     let plan = plan(7);
     let mut shrinker = Shrinker::new(plan.clone(), trace(issued(&plan)));
-    shrinker.shrink(|candidate, state| {
+    shrinker.shrink(&mut |candidate, state| {
         assert!(issued(state.best()).len() <= issued(&plan).len());
         if candidate.options.time_limit < 20.0 || candidate.layout.ids.len() < 5 {
-            Some(TrialOutcome::NotReproduced)
+            Some(Err(Miss::Passed))
         } else {
-            Some(TrialOutcome::Reproduced(trace(issued(candidate))))
+            Some(Ok(trace(issued(candidate))))
         }
     });
     assert_eq!(shrinker.best().faults.len(), 0);
@@ -177,14 +177,14 @@ fn summaries_list_every_reduction() {
         ));
     }
     insta::assert_snapshot!(text, @"
-    500 operations, 15 faults, 5 nodes, 20 s to 2 operations, 1 fault, 2 nodes, 3.523 s in 52 runs
-    nodes: 5 > 2, 5 runs
-    faults: 15 > 1, 6 runs
-    time: 20 s > 3.523 s, 14 runs
-    operations: 500 > 2, 24 runs
-    fault duration: 26.632 s > 0.001 s, 1 runs
-    network: 20 ms exponential, 5% lost > default, 1 runs
+    500 operations, 15 faults, 5 nodes, 20 s to 2 operations, 1 fault, 2 nodes, 3.523 s in 65 runs
+    faults: 15 > 1, 9 runs
+    nodes: 5 > 2, 4 runs
     thread switches: 0 > fair schedule, 1 runs
+    operations: 500 > 2, 36 runs
+    network: 20 ms exponential, 5% lost > default, 1 runs
+    time: 20 s > 3.523 s, 13 runs
+    fault duration: 26.632 s > 0.001 s, 1 runs
     ");
 }
 
@@ -223,23 +223,19 @@ fn no_retry_bug_shrinks_to_one_fault_and_one_operation() {
     };
     let plan = Plan::generate(vec!["node".to_owned()], Seed(11), options).expect("a plan");
     let attempt = |plan: &Plan| {
-        let mut issued = OperationCollector::new(plan);
-        let mut watcher = |event: &workloads::Event| issued.on_event(event);
+        let mut collector = TraceCollector::new(plan);
+        let mut watcher = |event: &workloads::Event| collector.on_event(event);
         let report = crate::run::simulate_plan(plan, "broadcast", Some("no-retry"), &mut watcher);
         let checks = report.expect("a run").checks;
-        (issued.into_operations(), checks)
+        (collector.finish(&checks), checks)
     };
 
-    let (operations, checks) = attempt(&plan);
-    let target = FailureSignature::from_checks(&checks).expect("a lost element");
-    let mut shrinker = Shrinker::new(plan, trace(operations));
-    shrinker.shrink(|candidate, _| {
-        let (operations, checks) = attempt(candidate);
-        Some(if target.matches(&checks) {
-            TrialOutcome::Reproduced(trace(operations))
-        } else {
-            TrialOutcome::NotReproduced
-        })
+    let (trace, checks) = attempt(&plan);
+    let target = Target::from_checks(&checks).expect("a lost element");
+    let mut shrinker = Shrinker::new(plan, trace);
+    shrinker.shrink(&mut |candidate, _| {
+        let (trace, checks) = attempt(candidate);
+        Some(target.find_in(&checks).map(|()| trace))
     });
 
     insta::assert_snapshot!(target.to_string(), @"the check `broadcast` fails with lost-element");
@@ -247,20 +243,49 @@ fn no_retry_bug_shrinks_to_one_fault_and_one_operation() {
     let (from, to) = shrinker.sizes();
     insta::assert_snapshot!(
         format!("{from} to {to} in {} runs", shrinker.run_count()),
-        @"415 operations, 16 faults, 5 nodes, 20 s to 1 operation, 1 fault, 2 nodes, 1.327 s in 52 \
-          runs"
+        @"415 operations, 16 faults, 5 nodes, 20 s to 1 operation, 1 fault, 2 nodes, 13.753 s in \
+          28 runs"
     );
 
     let (_, checks) = attempt(shrinker.best());
-    assert!(
-        target.matches(&checks),
-        "the smallest plan should reproduce the failure"
+    assert_eq!(target.find_in(&checks), Ok(()));
+    assert_eq!(
+        shrinker.test_without_faults(&mut |_, _| None),
+        Some(FaultFreeOutcome::Passes)
     );
 }
 
-fn trace(operations: Vec<OperationId>) -> RunTrace {
+#[test]
+fn faults_are_tested_even_after_the_budget_is_spent() {
+    let cases = [
+        (Ok(RunTrace::default()), Some(FaultFreeOutcome::SameFailure)),
+        (Err(Miss::Passed), Some(FaultFreeOutcome::Passes)),
+        (
+            Err(Miss::OtherFailure),
+            Some(FaultFreeOutcome::OtherFailure),
+        ),
+        (Err(Miss::Undecided), None),
+    ];
+    for (outcome, expected) in cases {
+        let mut shrinker = Shrinker::new(plan(7), RunTrace::default());
+        assert!(!shrinker.shrink(&mut |_, _| None));
+
+        let actual = shrinker.test_without_faults(&mut |candidate, _| {
+            assert!(!candidate.has_faults());
+            Some(outcome.clone())
+        });
+
+        assert_eq!(actual, expected);
+    }
+}
+
+pub(super) fn trace(ids: Vec<OperationId>) -> RunTrace {
+    let to_op = |id| IssuedOp {
+        id,
+        ..IssuedOp::default()
+    };
     RunTrace {
-        operations,
+        operations: ids.into_iter().map(to_op).collect(),
         ..RunTrace::default()
     }
 }

@@ -1,7 +1,6 @@
 //! Checks that failure explanations are accurate and that reports are short.
 
-mod cluster;
-mod ground_truth;
+mod small_runs;
 
 use serde_json::Value;
 use support::test_env::{NODES_DIR, TestEnv};
@@ -19,104 +18,6 @@ fn run(env: &TestEnv, args: &str) -> Value {
     let run = env.run_json(&format!("test {args}"));
     assert_eq!(env.run_json("check runs/latest")["checks"], run["checks"]);
     run
-}
-
-/// Returns the evidence that the first anomaly cites. `key` is `ops` or `messages`, and `id` is the
-/// field that identifies an entry.
-fn cited_evidence<'a>(run: &'a Value, key: &str, id: &str) -> Vec<&'a Value> {
-    let checks = run["checks"].as_array().expect("checks");
-    let failed_check = checks
-        .iter()
-        .find(|check| check["verdict"] == "invalid")
-        .expect("a failure");
-    let cited_ids = failed_check["anomalies"][0][key]
-        .as_array()
-        .expect("a list");
-
-    let evidence = run["evidence"][key].as_array().expect("evidence");
-    evidence
-        .iter()
-        .filter(|entry| cited_ids.contains(&entry[id]))
-        .collect()
-}
-
-fn cited_drops(run: &Value) -> Vec<&Value> {
-    let mut messages = cited_evidence(run, "messages", "id");
-    messages.retain(|message| message["steps"][1]["event"] == "drop");
-    messages
-}
-
-fn cited_adds(run: &Value) -> Vec<&Value> {
-    let mut ops = cited_evidence(run, "ops", "index");
-    ops.retain(|op| op["f"] == "add");
-    ops
-}
-
-#[test]
-fn lost_adds_match_dropped_messages() {
-    let env = require!(TestEnv::new());
-    let args = "-w g-counter --time-limit 5 --node-count 3 --nemesis partition --seed 1";
-
-    let run = run(&env, &format!("{args} --bin {NODES_DIR}/once.py"));
-
-    let adds = cited_adds(&run);
-    let dropped = cited_drops(&run);
-    assert!(!adds.is_empty(), "{run:#}");
-    assert_eq!(adds.len(), dropped.len(), "{run:#}");
-    for (add, message) in adds.iter().zip(dropped) {
-        assert_eq!(message["src"], add["node"]);
-        let times = [
-            &add["time"],
-            &message["steps"][0]["time"],
-            &add["end"]["time"],
-        ];
-        assert!(times.map(Value::as_u64).is_sorted(), "{add} {message}");
-    }
-
-    let expected = "were dropped during ... resent. ... DROPPED";
-    env.assert_prints("splitbrain check runs/latest", 1, expected);
-}
-
-#[test]
-fn value_sent_once_is_explained_by_partition() {
-    let env = require!(TestEnv::with_exact_replay());
-    let args = "-w broadcast --node-count 5 --time-limit 20 --rate 10 --nemesis partition";
-
-    let run = run(
-        &env,
-        &format!("{args} --seed 0x11a6fde3 --bin {NODES_DIR}/send_once.py"),
-    );
-
-    let ops = cited_evidence(&run, "ops", "index");
-    let add = ops[0];
-    let dropped = cited_drops(&run);
-    assert_eq!(
-        dropped.len(),
-        ops.len() - 1,
-        "expected one dropped message for each node that lacks the value"
-    );
-    for message in dropped {
-        let body: Value =
-            serde_json::from_str(message["body"].as_str().expect("text")).expect("JSON");
-        assert_eq!(body["message"].to_string(), add["value"]);
-    }
-
-    let report = env.assert_exits("splitbrain check runs/latest", 1).stdout;
-    assert!(report.contains("partition"), "{report}");
-    assert!(!report.to_lowercase().contains("stderr"), "{report}");
-    assert!(report.lines().count() <= 35, "{report}");
-}
-
-#[test]
-fn stale_reads_explain_gap_without_citing_adds() {
-    let env = require!(TestEnv::new());
-    let args = "-w g-counter --node-count 3 --time-limit 5 --rate 20 --seed 2";
-
-    let run = run(&env, &format!("{args} --bin {NODES_DIR}/stale_counter.py"));
-
-    assert!(cited_adds(&run).is_empty());
-    let expected = "received stale data from seq-kv: ... This accounts for the entire difference";
-    env.assert_prints("splitbrain check runs/latest", 1, expected);
 }
 
 #[test]

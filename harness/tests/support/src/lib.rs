@@ -63,6 +63,8 @@ pub fn splitbrain_via(launcher: &[impl AsRef<str>]) -> Command {
     command.args(launcher[1..].iter().map(AsRef::as_ref));
     // Unbuffered output would hide a node's missing flush.
     command.env_remove("PYTHONUNBUFFERED").stdin(Stdio::null());
+    // These tests ask only for the verdict.
+    command.env("SPLITBRAIN_NO_SHRINK", "1");
     reset_signals(&mut command);
     command
 }

@@ -23,6 +23,8 @@ pub struct TestEnv {
     path: String,
     /// The value of `XDG_CACHE_HOME`, unless the test shares the user's caches.
     cache: Option<tempfile::TempDir>,
+    /// Whether failures are shrunk. Most tests ask only for the verdict, and save that time.
+    shrinks: bool,
 }
 
 impl TestEnv {
@@ -51,6 +53,7 @@ impl TestEnv {
             dir: tempfile::tempdir().expect("failed to create a temporary directory"),
             path: format!("{bin_dir}:{python_dir}:{inherited_path}"),
             cache: None,
+            shrinks: false,
         })
     }
 
@@ -71,6 +74,12 @@ impl TestEnv {
     /// Gives the commands empty caches. A test that runs `prune` would slow down all others.
     pub fn with_own_cache(mut self) -> Self {
         self.cache = Some(tempfile::tempdir().expect("failed to create a temporary directory"));
+        self
+    }
+
+    /// Lets `test` and `grade` shrink their failures, as they do for a user.
+    pub fn with_shrinking(mut self) -> Self {
+        self.shrinks = true;
         self
     }
 
@@ -130,6 +139,7 @@ impl TestEnv {
             .env("FIXTURES", fixtures_dir())
             // Classes must also be graded on a machine with a weak sandbox.
             .env("SPLITBRAIN_SANDBOX", "partial")
+            .env("SPLITBRAIN_NO_SHRINK", (!self.shrinks).to_string())
             // Rust's panics mention this variable, so a report has a note if it is set.
             .env_remove("RUST_BACKTRACE")
             .env("COLUMNS", "80");
@@ -215,7 +225,9 @@ impl TestEnv {
     /// should contain for it.
     fn check_doc_step(&self, step: &str) -> String {
         let (command, expected) = split_doc_step(step);
-        let output = self.run_shell(&merge_stderr(command));
+        // A page shows what its reader gets.
+        let line = format!("unset SPLITBRAIN_NO_SHRINK; {}", merge_stderr(command));
+        let output = self.run_shell(&line);
         assert_documented_exit(command, expected, &output);
 
         let printed = output.stdout;

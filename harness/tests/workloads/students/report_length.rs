@@ -60,6 +60,10 @@ fn count_lines_before_evidence(report: &str) -> usize {
             // The message table starts with a header line and a separator line.
             return index + 2;
         }
+        let is_row_of_small_run = line.contains(" s  ");
+        if is_row_of_small_run {
+            return index;
+        }
         if line.contains("Last lines of stderr") {
             return index + 1;
         }

@@ -181,6 +181,7 @@ impl ReportCase {
             Some(key) => key.without_location(),
             None => FindingKey::from_kind(item.failure_kind()),
         };
+        let run = item.failed_run().map(VerdictDocument::reported);
         Self {
             points: item.points,
             max_points: item.max_points,
@@ -188,7 +189,7 @@ impl ReportCase {
             visibility: item.visibility.clone(),
             details: item_details(item, STYLE),
             finding: (item.verdict != Verdict::Valid).then_some(finding),
-            ..Self::new(&item.id, item.verdict, note).with_evidence(item.failed_run())
+            ..Self::new(&item.id, item.verdict, note).with_evidence(run)
         }
     }
 }

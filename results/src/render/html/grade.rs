@@ -137,13 +137,15 @@ impl GradePage<'_> {
     fn failure(&self, item: &ItemResult, leaf: &ItemResult) -> Markup {
         let start = self.grade.start.as_deref();
         let run = leaf.failed_run().or(start);
-        let trace = run.and_then(self.read_trace);
+        let reported = run.map(VerdictDocument::reported);
+        let large_run = reported.filter(|run| run.evidence.sequence.is_empty());
+        let trace = large_run.and_then(self.read_trace);
         let start_page = Path::new(START_DIR).join(REPORT_FILE);
 
         html! {
             (item_evidence(leaf, run, trace.as_ref()))
             @if let Some(links) = self.links {
-                @if let Some(run) = run { (command_block(&run.replay)) }
+                @if let Some(run) = reported { (command_block(&run.replay)) }
                 @if let Some(url) = start.and_then(|_| links.existing_url(&start_page)) {
                     p { a href=(url) { "Open the run" } }
                 } @else if leaf.failed_run().is_some() {

@@ -5,7 +5,7 @@ use maud::{Markup, html};
 
 use super::layout::{log_block, render_code_spans};
 use super::run::node_state;
-use super::sequence::render_sequence;
+use super::sequence::{render_excerpt, render_whole_run};
 use super::table::{Cell, Controls, table};
 use crate::document::{ItemResult, Mismatch, VerdictDocument};
 use crate::quote::{escape_control, is_message_log};
@@ -40,8 +40,10 @@ pub(super) fn item_evidence(
     }
 }
 
-/// Renders the first anomaly of a failed run, and the stderr that is most likely to explain it.
-fn run_evidence(run: &VerdictDocument, trace: Option<&Trace>) -> Markup {
+/// Renders the first anomaly of the smallest run that fails like `original`, and the stderr that is
+/// most likely to explain it.
+fn run_evidence(original: &VerdictDocument, trace: Option<&Trace>) -> Markup {
+    let run = original.reported();
     let state: Vec<String> = node_state(run).lines().map(str::to_owned).collect();
     let crashed_node = run.nodes.iter().find(|node| node.exit.is_some());
 
@@ -53,10 +55,16 @@ fn run_evidence(run: &VerdictDocument, trace: Option<&Trace>) -> Markup {
             (stderr_block(&excerpt.node, &excerpt.lines))
         }
         @if let Some(anomaly) = run.primary_anomaly() {
-            (anomaly_evidence(anomaly, run, trace))
-            @if let Some(earlier) = find_earlier_anomaly(run, anomaly) {
-                p.prose { b { "Earlier in this run: " } (render_code_spans(&earlier.summary)) }
-                (anomaly_evidence(earlier, run, trace))
+            @if let Some(reduction) = &original.reduction { p.prose { (reduction.describe()) } }
+            @if run.evidence.sequence.is_empty() {
+                (anomaly_evidence(anomaly, run, trace))
+                @if let Some(earlier) = find_earlier_anomaly(run, anomaly) {
+                    p.prose { b { "Earlier in this run: " } (render_code_spans(&earlier.summary)) }
+                    (anomaly_evidence(earlier, run, trace))
+                }
+            } @else {
+                (explanation_list(anomaly))
+                (render_whole_run(&run.evidence.sequence))
             }
             details {
                 summary { "Typical causes of " (anomaly.kind) ", which may not be yours" }
@@ -108,6 +116,15 @@ fn render_mismatch(mismatch: &Mismatch) -> Markup {
     }
 }
 
+fn explanation_list(anomaly: &Anomaly) -> Markup {
+    let steps = explanation_steps(&anomaly.steps);
+    html! {
+        @if !steps.is_empty() {
+            ol { @for step in steps { li { (step) } } }
+        }
+    }
+}
+
 fn anomaly_evidence(anomaly: &Anomaly, run: &VerdictDocument, trace: Option<&Trace>) -> Markup {
     let mut rows = Vec::new();
     for row in evidence_rows(anomaly, &run.evidence) {
@@ -120,12 +137,9 @@ fn anomaly_evidence(anomaly: &Anomaly, run: &VerdictDocument, trace: Option<&Tra
         ]);
     }
 
-    let diagram = html! { @if let Some(trace) = trace { (render_sequence(trace, anomaly)) } };
-    let steps = explanation_steps(&anomaly.steps);
+    let diagram = html! { @if let Some(trace) = trace { (render_excerpt(trace, anomaly)) } };
     html! {
-        @if !steps.is_empty() {
-            ol { @for step in steps { li { (step) } } }
-        }
+        (explanation_list(anomaly))
         (diagram)
         @if !rows.is_empty() {
             details open[diagram.0.is_empty()] {

@@ -9,6 +9,7 @@ use maud::{Markup, html};
 use super::cycle::{is_cycle, render_cycle};
 use super::layout::{badge, command_block, headline, log_block, page, render_code_spans};
 use super::performance::render_performance;
+use super::sequence::render_whole_run;
 use super::table::{Cell, Controls, table};
 use super::viewer::render_viewer;
 use crate::document::{UncaughtError, VerdictDocument};
@@ -41,6 +42,7 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
             div.actions {
                 (command_block(&run.replay))
                 nav aria-label="Sections" {
+                    @if has_smallest_run(run) { a href="#smallest" { "Smallest run" } }
                     @if has_viewer { a href="#viewer" { "Messages" } }
                     @if !state.is_empty() { a href="#state" { "Node state" } }
                     @if cycle.is_some() { a href="#cycle" { "Cycle" } }
@@ -54,6 +56,7 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
     let details = html! {
         div.text {
             @if let Some(error) = &run.evidence.uncaught { (uncaught_notice(error)) }
+            (render_smallest_run(run))
             @if !state.is_empty() {
                 section #state { h2 { "Node state" } pre tabindex="0" { (state) } }
             }
@@ -77,6 +80,25 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
         &format!("{}: {}, {seed}", run.verdict.label(), run.workload),
         &body,
     )
+}
+
+fn has_smallest_run(run: &VerdictDocument) -> bool {
+    run.reduction.is_some() && !run.reported().evidence.sequence.is_empty()
+}
+
+/// Draws the run to which the failure was shrunk.
+fn render_smallest_run(run: &VerdictDocument) -> Markup {
+    let smallest = run.reported();
+    html! {
+        @if let Some(reduction) = run.reduction.as_ref().filter(|_| has_smallest_run(run)) {
+            section #smallest {
+                h2 { "Smallest run" }
+                p.prose { (escape_control(&smallest.headline())) " " (reduction.describe()) }
+                (render_whole_run(&smallest.evidence.sequence))
+                (command_block(&smallest.replay))
+            }
+        }
+    }
 }
 
 /// Renders an uncaught error with its stack trace.

@@ -1,10 +1,14 @@
-//! A sequence diagram of the messages around an anomaly. Unlike the viewer, it needs no script and
-//! stays small, so a page can have many, and they survive a preview in a mail client.
+//! A sequence diagram of a small run, or of the messages around an anomaly. Unlike the viewer, it
+//! needs no script and stays small, so a page can have many, and they survive a preview in a mail
+//! client.
+
+use std::collections::BTreeSet;
 
 use checker::formatting::{format_seconds, shorten_values};
 use checker::report::Anomaly;
 use maud::{Markup, html};
 
+use crate::document::SequenceRow;
 use crate::message_body::format_body;
 use crate::quote::{escape_and_truncate_middle, escape_control};
 use crate::run_dir::JournalEvent;
@@ -15,36 +19,42 @@ const MAX_FATES: usize = 3;
 /// The delay from which the arrival of a message is worth mentioning.
 const LATE_NS: u64 = 50_000_000;
 
-/// Renders the diagram, or nothing if the trace has no messages.
-pub(super) fn render_sequence(trace: &Trace, anomaly: &Anomaly) -> Markup {
-    let rows = trace.excerpt(anomaly);
-    let mut lanes = Vec::new();
-    for row in rows
-        .iter()
-        .filter(|row| row.event.event == JournalEvent::Send)
-    {
-        let message = &trace.messages[row.event.subject];
-        lanes.extend([message.src, message.dest]);
+/// Renders all rows of a small run.
+pub(super) fn render_whole_run(rows: &[SequenceRow]) -> Markup {
+    render_diagram("The whole run. Repeated messages share a row.", rows)
+}
+
+/// Renders the messages around an anomaly, or nothing if the trace has none.
+pub(super) fn render_excerpt(trace: &Trace, anomaly: &Anomaly) -> Markup {
+    let excerpt = trace.excerpt(anomaly);
+    let rows = Vec::from_iter(excerpt.iter().map(|row| to_row(trace, row)));
+    let caption = "Selected messages around the failure. Others between them are omitted.";
+    render_diagram(caption, &rows)
+}
+
+fn render_diagram(caption: &str, rows: &[SequenceRow]) -> Markup {
+    let mut parties = BTreeSet::new();
+    for row in rows.iter().filter(|row| !row.dests.is_empty()) {
+        parties.insert(&row.src);
+        parties.extend(&row.dests);
     }
-    lanes.sort_unstable();
-    lanes.dedup();
+    let lanes = Vec::from_iter(parties);
     if lanes.is_empty() {
         return html! {};
     }
 
     html! {
         figure.sequence style={ "--lanes:" (lanes.len()) } {
-            figcaption { "Selected messages around the failure. Others between them are omitted." }
+            figcaption { (caption) }
             div.parties aria-hidden="true" {
-                @for &lane in &lanes { b { (escape_control(&trace.names[lane])) } }
+                @for name in &lanes { b { (escape_control(name)) } }
             }
             ol {
-                @for row in &rows {
-                    @if row.event.event == JournalEvent::Send {
-                        (message_row(trace, row, &lanes))
+                @for row in rows {
+                    @if row.dests.is_empty() {
+                        li.notice { (format_seconds(row.time)) " " (escape_control(&row.text)) }
                     } @else {
-                        @let time = format_seconds(row.event.time_ns);
-                        li.notice { (time) " " (row.event.description) }
+                        (message_row(row, &lanes))
                     }
                 }
             }
@@ -52,30 +62,54 @@ pub(super) fn render_sequence(trace: &Trace, anomaly: &Anomaly) -> Markup {
     }
 }
 
-fn message_row(trace: &Trace, row: &ExcerptRow<'_>, lanes: &[usize]) -> Markup {
-    let message = &trace.messages[row.event.subject];
-    let [from, to] =
-        [message.src, message.dest].map(|party| lanes.partition_point(|&lane| lane < party));
-    let position = format!("--first:{};--span:{}", from.min(to), from.abs_diff(to));
-    let is_lost = row
-        .fates
-        .iter()
-        .all(|fate| fate.event == JournalEvent::Drop);
-
-    let route = format!(
-        "{} → {}",
-        trace.names[message.src], trace.names[message.dest]
-    );
-    let body = shorten_values(&format_body(&message.body));
+fn message_row(row: &SequenceRow, lanes: &[&String]) -> Markup {
+    let lane_of = |party: &String| lanes.partition_point(|&lane| lane < party);
+    let from = lane_of(&row.src);
     html! {
-        li.evidence[row.is_evidence] {
-            span.lanes { i.leftward[to < from].lost[is_lost] style=(position) {} }
+        li.evidence[row.is_witness] {
+            span.lanes {
+                @for to in row.dests.iter().map(lane_of) {
+                    @let style = format!("--first:{};--span:{}", from.min(to), from.abs_diff(to));
+                    i.leftward[to < from].lost[row.is_lost] style=(style) {}
+                }
+            }
             span {
-                span.soft { (format_seconds(row.event.time_ns)) " " (escape_control(&route)) } " "
-                code { (escape_and_truncate_middle(&body, MAX_MESSAGE_CHARS)) } " "
-                span.unknown { (describe_fates(row)) }
+                span.soft {
+                    (format_seconds(row.time)) " "
+                    @if !row.op.is_empty() { "op " (escape_control(&row.op)) ": " }
+                    (escape_control(&row.route()))
+                }
+                " " code { (escape_control(&row.text)) }
+                @if !row.outcome.is_empty() {
+                    " " span.unknown[row.is_lost] { "⇒ " (escape_control(&row.outcome)) }
+                }
             }
         }
+    }
+}
+
+fn to_row(trace: &Trace, row: &ExcerptRow<'_>) -> SequenceRow {
+    let time = row.event.time_ns;
+    if row.event.event != JournalEvent::Send {
+        return SequenceRow {
+            time,
+            text: row.event.description.clone(),
+            ..SequenceRow::default()
+        };
+    }
+
+    let message = &trace.messages[row.event.subject];
+    let body = shorten_values(&format_body(&message.body));
+    let mut fates = row.fates.iter();
+    SequenceRow {
+        time,
+        op: String::new(),
+        src: trace.names[message.src].clone(),
+        dests: vec![trace.names[message.dest].clone()],
+        text: escape_and_truncate_middle(&body, MAX_MESSAGE_CHARS),
+        outcome: describe_fates(row),
+        is_lost: fates.all(|fate| fate.event == JournalEvent::Drop),
+        is_witness: row.is_evidence,
     }
 }
 

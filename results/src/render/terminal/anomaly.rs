@@ -5,6 +5,7 @@ use checker::formatting::format_seconds;
 use checker::report::{Anomaly, CheckResult};
 
 use super::grid::{Cell, Grid};
+use super::sequence::render_sequence;
 use super::style::{Style, Tone};
 use super::text::{format_paragraph, join_sections};
 use crate::document::{Evidence, EvidenceCompletion, EvidenceMessage, EvidenceOp};
@@ -17,6 +18,8 @@ const MAX_ANOMALIES: usize = 3;
 
 /// The number of lines above which `render_first_anomaly` condenses its table.
 const SHORT_TABLE_LINES: usize = 13;
+/// The number of lines that a reader sees at once.
+const SCREEN_LINES: usize = 30;
 
 /// The maximum number of table rows in a short report.
 const MAX_SHORT_ROWS: usize = 10;
@@ -50,16 +53,29 @@ pub(in crate::render) fn render_evidence(
     text
 }
 
-/// Renders only the first, most significant anomaly of a check. A long table is condensed by
-/// dropping redundant rows and then, if necessary, truncating long messages.
+/// Renders only the first, most significant anomaly of a check, with the whole run if it is small.
+/// `preface` comes before the table. A long table is condensed by dropping redundant rows and then,
+/// if necessary, truncating long messages.
 pub(super) fn render_first_anomaly(
     check: &CheckResult,
     evidence: &Evidence,
+    preface: &str,
     style: Style,
 ) -> String {
-    let Some(anomaly) = check.anomalies.first() else {
-        return String::new();
+    let preface = match preface {
+        "" => String::new(),
+        text => format_paragraph(text, 2, style.columns()),
     };
+    let Some(anomaly) = check.anomalies.first() else {
+        return preface;
+    };
+    // The messages that break a rule, such as one of Raft's, are a proof without the others.
+    let has_proof = anomaly.ops.is_empty() && !anomaly.messages.is_empty();
+    let whole_run = render_sequence(&evidence.sequence, style);
+    let buries_proof = has_proof && whole_run.lines().count() > SCREEN_LINES;
+    if !whole_run.is_empty() && !buries_proof {
+        return render_section(check, anomaly, &(preface + &whole_run), style);
+    }
 
     let mut rows = anomaly_rows(anomaly, evidence);
     let render = |rows: &[Row]| render_table(rows.to_vec(), MAX_SHORT_ROWS, style);
@@ -71,7 +87,7 @@ pub(super) fn render_first_anomaly(
     if is_long(&rows) {
         rows.iter_mut().for_each(Row::condense);
     }
-    render_section(check, anomaly, &render(&rows), style)
+    render_section(check, anomaly, &(preface + &render(&rows)), style)
 }
 
 /// Renders an anomaly's title, summary, steps and table. Returns an empty string if they add
@@ -359,7 +375,7 @@ mod tests {
         let style = Style::default();
 
         let full = render_evidence(&check, &evidence, style);
-        assert_eq!(render_first_anomaly(&check, &evidence, style), full);
+        assert_eq!(render_first_anomaly(&check, &evidence, "", style), full);
         insta::assert_snapshot!(full, @r"
         kv: stale-read
           First step.

@@ -109,7 +109,8 @@ fn render_start_failure(grade: &GradeDocument, start: &VerdictDocument, style: S
 /// Items that failed for the same reason.
 type ItemGroup<'a> = Vec<&'a ItemResult>;
 
-/// Groups the failed items by cause, in the order of the suite.
+/// Groups the failed items by cause, in the order of the suite. An item whose failure was shrunk
+/// leads its group, so that reports show it.
 pub(in crate::render) fn group_by_cause(grade: &GradeDocument) -> Vec<ItemGroup<'_>> {
     let mut causes: Vec<ItemGroup<'_>> = Vec::new();
     for item in &grade.items {
@@ -123,6 +124,10 @@ pub(in crate::render) fn group_by_cause(grade: &GradeDocument) -> Vec<ItemGroup<
             Some(cause) => cause.push(item),
             None => causes.push(vec![item]),
         }
+    }
+
+    for cause in &mut causes {
+        cause.sort_by_key(|item| item.failed_run().is_none_or(|run| run.reduction.is_none()));
     }
     causes
 }
@@ -180,7 +185,9 @@ fn render_cause_section(index: usize, cause: &ItemGroup<'_>, style: Style) -> St
         return head;
     }
 
-    let footer = item.failed_run().map(|run| render_footer(run, style));
+    let footer = item
+        .failed_run()
+        .map(|run| render_footer(run.reported(), style));
     join_sections(vec![
         head,
         item_details(item, style),

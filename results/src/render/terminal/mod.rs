@@ -11,6 +11,7 @@ mod list;
 mod multi_run;
 mod nodes;
 mod run;
+mod sequence;
 mod stats;
 mod stuck;
 pub(crate) mod style;

@@ -12,7 +12,7 @@ use super::stats::{render_stats, stats_line};
 use super::stuck::{SHORT, render_node_state};
 use super::style::{Style, Tone};
 use super::text::{footer_line, format_paragraph, join_sections, verdict_paragraph};
-use crate::document::{DeterminismLevel, SandboxInfo, SandboxLevel, VerdictDocument};
+use crate::document::{DeterminismLevel, Reduction, SandboxInfo, SandboxLevel, VerdictDocument};
 use crate::quote::shell_quote;
 
 /// Renders the report for a single run.
@@ -21,7 +21,7 @@ use crate::quote::shell_quote;
 /// lists all checks and the statistics.
 #[must_use]
 pub fn run_report(run: &VerdictDocument, style: Style) -> String {
-    match VerdictDocument::primary_failure(&run.checks) {
+    match VerdictDocument::primary_failure(&run.reported().checks) {
         Some(primary) => failing_run_report(run, primary, style),
         None => passing_run_report(run, style),
     }
@@ -42,8 +42,9 @@ fn passing_run_report(run: &VerdictDocument, style: Style) -> String {
     ])
 }
 
-/// Renders a run whose worst finding is in the check `primary`.
-fn failing_run_report(run: &VerdictDocument, primary: &CheckResult, style: Style) -> String {
+/// Renders the smallest run that fails like `original`. `primary` has its worst finding.
+fn failing_run_report(original: &VerdictDocument, primary: &CheckResult, style: Style) -> String {
+    let run = original.reported();
     let is_cluster = run.stats.links.is_some();
 
     // Each check of a cluster run earns points, so the passing ones are listed too.
@@ -52,6 +53,10 @@ fn failing_run_report(run: &VerdictDocument, primary: &CheckResult, style: Style
     } else {
         let mut others = run.failed_checks();
         others.retain(|check| check.name != primary.name);
+        // A shrunk run is not meant to test anything else.
+        if original.reduction.is_some() {
+            others.retain(|check| check.verdict() == Verdict::Invalid);
+        }
         others
     };
 
@@ -66,7 +71,7 @@ fn failing_run_report(run: &VerdictDocument, primary: &CheckResult, style: Style
 
     join_sections(vec![
         render_headline(run, style),
-        render_cause(run, style),
+        render_cause(original, style),
         checks_table(checks.into_iter(), Some(primary), style),
         stats + &render_footer(run, style),
     ])
@@ -96,12 +101,14 @@ pub fn full_run_report(run: &VerdictDocument, style: Style) -> String {
     join_sections(parts)
 }
 
-/// Renders the first anomaly of the check that `VerdictDocument::primary_failure` selects, with its
-/// messages and the relevant stderr. Returns an empty string if the run passed.
-pub(super) fn render_cause(run: &VerdictDocument, style: Style) -> String {
+/// Renders the first anomaly of the smallest run that fails like `original`, with its messages and
+/// the relevant stderr. Returns an empty string if the run passed.
+pub(super) fn render_cause(original: &VerdictDocument, style: Style) -> String {
+    let run = original.reported();
+    let reduction = original.reduction.as_deref().map(Reduction::describe);
     match VerdictDocument::primary_failure(&run.checks) {
         Some(check) => join_sections(vec![
-            render_first_anomaly(check, &run.evidence, style),
+            render_first_anomaly(check, &run.evidence, &reduction.unwrap_or_default(), style),
             render_node_state(&run.evidence, SHORT, style),
             render_relevant_stderr(run, style),
             render_notes(run, style),

@@ -280,6 +280,13 @@ impl Monitor for OverallMonitor {
         CheckCategory::Performance
     }
 
+    fn on_reduced_load(&mut self) {
+        // The few requests that are left may be those that a correct program is allowed to fail.
+        if self.threshold < 1.0 {
+            self.threshold = 0.0;
+        }
+    }
+
     fn on_complete(&mut self, op: &Operation) {
         if error_name(op) == Some(&ErrorName::Interrupted) {
             self.is_interrupted = true;

@@ -146,6 +146,11 @@ impl<'a> Coverage<'a> {
         }
     }
 
+    /// Returns whether every operation before the final phase has completed.
+    pub(super) fn are_all_ops_completed(&self) -> bool {
+        self.completed == self.attempted
+    }
+
     /// Returns the reason why the run tested too little, with a remedy.
     fn find_gap(&self) -> Option<String> {
         let completed = self.completed;

@@ -129,16 +129,34 @@ impl ExpectedText {
     }
 }
 
-/// Describes a regular expression, in words if it only asks for strings in a certain order.
+/// Describes a regular expression, in words if it only asks for strings in a certain order, or for
+/// one of several lines.
 fn describe_pattern(pattern: &str) -> String {
-    let is_literal = |part: &str| regex::escape(part) == part;
-    match pattern.strip_prefix("(?s)") {
-        Some(rest) if rest.split(".*").all(is_literal) => {
-            let parts: Vec<String> = rest.split(".*").map(quote).collect();
-            format!("text containing {}", parts.join(" and then "))
-        }
-        _ => format!("text matching /{pattern}/"),
+    let quote_literals = |parts: &str, separator: &str| -> Option<Vec<String>> {
+        let quote_literal = |part: &str| (regex::escape(part) == part).then(|| quote(part));
+        parts.split(separator).map(quote_literal).collect()
+    };
+
+    if let Some(rest) = pattern.strip_prefix("(?s)")
+        && let Some(parts) = quote_literals(rest, ".*")
+    {
+        return format!("text containing {}", parts.join(" and then "));
     }
+    if let Some(rest) = pattern.strip_prefix("(?m)^")
+        && let Some(line) = rest.strip_suffix('$')
+    {
+        let group = line
+            .strip_prefix('(')
+            .and_then(|rest| rest.strip_suffix(')'));
+        let lines = match group {
+            Some(choices) => quote_literals(choices, "|"),
+            None => quote_literals(line, "\n"),
+        };
+        if let Some(lines) = lines {
+            return format!("the line {}", lines.join(" or "));
+        }
+    }
+    format!("text matching /{pattern}/")
 }
 
 /// Compares two strings byte for byte, and reports the offset of the first difference.

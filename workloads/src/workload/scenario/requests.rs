@@ -71,6 +71,19 @@ pub struct ScriptedRequest {
     table: usize,
 }
 
+impl ScriptedRequest {
+    /// Creates a request that does not come from a file. `body` must have a string `type`.
+    #[must_use]
+    pub fn new(at_ns: u64, node: usize, body: serde_json::Map<String, Value>) -> Self {
+        Self {
+            at_ns,
+            node,
+            request: Request { body },
+            table: 0,
+        }
+    }
+}
+
 /// A node that receives a request, with the slot of the first client that uses it.
 struct Receiver {
     node: usize,

@@ -1,0 +1,116 @@
+//! Shrinks the distinct failures of a grade, after all items have their points.
+//!
+//! Each search is a step of its own. If it kills the worker, the next one finds every item settled,
+//! and shrinks nothing.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use results::VerdictDocument;
+use results::document::{GradeDocument, ItemCause, ItemResult};
+use results::run_dir::CANDIDATE_DIR;
+
+use super::notices::NoticeSender;
+use super::{GradeNotice, Subject};
+use crate::grade::{GradeObserver, SuiteSource};
+use crate::program::Program;
+use crate::rerun::shrink::quick::{Budget, estimate_search, shrink_failure};
+use crate::workers::Executor;
+
+/// The work for all failures of one grade. Grading a seed exercise takes about half as much.
+const WORK_PER_GRADE: f64 = 120.0;
+
+/// One cause of lost points.
+struct Failure {
+    cause: ItemCause,
+    program: Program,
+    /// The run that is the cheapest to shrink.
+    run: VerdictDocument,
+}
+
+/// Shrinks one run for each cause of lost points, and enters the results in `grade`.
+pub(super) fn shrink_failures<S: SuiteSource, P: Subject>(
+    grade: &mut GradeDocument,
+    observer: &mut NoticeSender<'_, S, P>,
+    executor: &mut Executor,
+) {
+    // Without namespaces, a hidden item can leave its tests for a later run to show, if only in the
+    // modes of its files.
+    let could_leak = grade.has_hidden_items() && executor.settings.host_user().is_some();
+    if grade.interrupted || could_leak {
+        return;
+    }
+
+    let mut budget = Budget {
+        work: WORK_PER_GRADE,
+        deadline: observer.budget.deadline(),
+    };
+    let failures = find_failures(grade, &observer.failed_programs, &budget);
+    if !failures.is_empty() {
+        NoticeSender::<S, P>::send(GradeNotice::Scored {
+            points: grade.points,
+            max_points: grade.max_points,
+        });
+    }
+
+    for Failure {
+        program, mut run, ..
+    } in failures
+    {
+        if !budget.covers(&run) || executor.signal_exit().is_some() {
+            continue;
+        }
+        let step = Path::new(&run.run_dir).join(CANDIDATE_DIR);
+        if observer.on_step_start(&step).is_none() {
+            shrink_failure(&mut run, &program, &mut budget, executor);
+            observer.on_step_finish(None);
+            enter_run(&mut grade.items, &run);
+        }
+    }
+}
+
+/// Returns the failures of the visible items that can be shrunk, in the order of the report.
+fn find_failures(
+    grade: &GradeDocument,
+    programs: &BTreeMap<PathBuf, Program>,
+    budget: &Budget,
+) -> Vec<Failure> {
+    let mut failures: Vec<Failure> = Vec::new();
+    for item in grade.without_hidden_items().items {
+        let Some(run) = item.failed_run().filter(|run| budget.covers(run)) else {
+            continue;
+        };
+        let Some(program) = programs.get(Path::new(&run.run_dir)) else {
+            continue;
+        };
+
+        let is_same = |known: &&mut Failure| known.cause == item.cause && known.program == *program;
+        match failures.iter_mut().find(is_same) {
+            Some(known) if estimate_search(run) < estimate_search(&known.run) => {
+                known.run = run.clone();
+            }
+            Some(_) => {}
+            None => failures.push(Failure {
+                cause: item.cause.clone(),
+                program: program.clone(),
+                run: run.clone(),
+            }),
+        }
+    }
+    failures
+}
+
+/// Replaces the run in its item, and in those of the nested suites that repeat it.
+fn enter_run(items: &mut [ItemResult], shrunk: &VerdictDocument) {
+    for item in items {
+        enter_run(&mut item.items, shrunk);
+        if let Some(run) = item
+            .runs
+            .iter_mut()
+            .find(|run| run.run_dir == shrunk.run_dir)
+        {
+            run.reduction.clone_from(&shrunk.reduction);
+            item.note = item.note.replace(&run.summary, &run.reported().summary);
+        }
+    }
+}

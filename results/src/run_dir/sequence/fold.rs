@@ -1,0 +1,145 @@
+//! Merges repeated messages, as little as is needed to fit the run on a screen.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use checker::formatting::format_seconds;
+use strum::VariantArray;
+
+use super::steps::{Step, join};
+use crate::document::SequenceRow;
+
+/// The number of lines that fit on a screen together with the rest of a report.
+const SCREEN_LINES: usize = 22;
+/// The room for a message and its outcome in a line of 80 columns.
+const LINE_CHARS: usize = 50;
+/// Maximum number of rows. Beyond it, rows are omitted from the middle.
+const MAX_ROWS: usize = 48;
+/// The number of rows beyond which those that would be left say too little about the run.
+const MAX_UNABRIDGED_ROWS: usize = 4 * MAX_ROWS;
+
+/// The steps that count as repetitions. They always have the same type and fate.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, VariantArray)]
+enum Folding {
+    /// Equal messages on one link, with no operation on their recipient between them. An old
+    /// message that is sent again can undo that operation.
+    BetweenOperations,
+    /// Equal messages on one link.
+    OnLink,
+    /// Equal messages between any nodes.
+    AcrossLinks,
+    /// Messages on one link whose contents may differ, as those of numbered heartbeats do.
+    ByTypeOnLink,
+    /// Messages between any nodes whose contents may differ.
+    ByType,
+}
+
+/// Returns the rows for `steps`, or none if they are too many.
+pub(super) fn fold(steps: &[Step]) -> Vec<SequenceRow> {
+    let choices = Folding::VARIANTS.iter().map(|folding| folding.apply(steps));
+    // Of those that fit, the first wins.
+    let rows = choices.min_by_key(|rows| count_lines(rows).max(SCREEN_LINES));
+    let mut rows = rows.unwrap_or_default();
+    if rows.len() > MAX_UNABRIDGED_ROWS {
+        return Vec::new();
+    }
+
+    if rows.len() > MAX_ROWS {
+        let start = MAX_ROWS / 3;
+        let count = rows.len() - MAX_ROWS + 1;
+        let gap = SequenceRow {
+            time: rows[start].time,
+            text: format!("({count} rows are omitted)"),
+            ..SequenceRow::default()
+        };
+        rows.splice(start..start + count, [gap]);
+    }
+    rows
+}
+
+fn count_lines(rows: &[SequenceRow]) -> usize {
+    let length = |row: &SequenceRow| row.text.len() + row.outcome.len();
+    rows.iter().map(|row| 1 + length(row) / LINE_CHARS).sum()
+}
+
+impl Folding {
+    fn apply(self, steps: &[Step]) -> Vec<SequenceRow> {
+        let mut kept = BTreeMap::new();
+        for group in self.group(steps) {
+            let first = group[0];
+            let last = group[group.len() - 1];
+            let mut step = steps[first].clone();
+
+            let is_same = |index: &usize| has_same_content(&steps[*index], &steps[first]);
+            if !group.iter().all(is_same) {
+                let mut last_step = steps[last].clone();
+                if group.len() > 2 {
+                    last_step.row.text += &format!(" (after {} of this type)", group.len() - 2);
+                }
+                kept.insert(last, last_step);
+            } else if group.len() > 1 {
+                let end = format_seconds(steps[last].row.time);
+                let link = |index: &usize| steps[*index].row.route();
+                let links = match BTreeSet::from_iter(group.iter().map(link)).len() {
+                    1 => String::new(),
+                    count => format!(" on {count} links"),
+                };
+                step.row.text += &format!(" ({}×{links} until {end})", group.len());
+                step.row.outcome = join(&[&step.fate, &step.response]);
+            }
+            kept.insert(first, step);
+        }
+
+        merge_recipients(kept.into_values())
+    }
+
+    /// Returns the indices of the steps, with each one's repetitions in the same group.
+    fn group(self, steps: &[Step]) -> Vec<Vec<usize>> {
+        let mut groups = Vec::new();
+        let mut repetitions: BTreeMap<_, Vec<usize>> = BTreeMap::new();
+        let mut last_changes = BTreeMap::new();
+        for (index, step) in steps.iter().enumerate() {
+            if let Some(node) = &step.changed_node
+                && self == Self::BetweenOperations
+            {
+                last_changes.insert(node, index);
+            }
+            let Some((kind, dest)) = step.kind.as_ref().zip(step.row.dests.first()) else {
+                groups.push(vec![index]);
+                continue;
+            };
+
+            let content = (self < Self::ByTypeOnLink).then_some((&step.row.text, &step.response));
+            let spans_links = matches!(self, Self::AcrossLinks | Self::ByType);
+            let link = (!spans_links).then_some((&step.row.src, dest));
+            let period = last_changes.get(dest).copied();
+            let key = (link, kind, &step.fate, content, period);
+            repetitions.entry(key).or_default().push(index);
+        }
+
+        groups.extend(repetitions.into_values());
+        groups
+    }
+}
+
+fn has_same_content(step: &Step, other: &Step) -> bool {
+    step.row.text == other.row.text && step.response == other.response
+}
+
+/// Makes one row of a message that a node has sent to several others.
+fn merge_recipients(steps: impl Iterator<Item = Step>) -> Vec<SequenceRow> {
+    let mut rows: Vec<SequenceRow> = Vec::new();
+    for Step { row, kind, .. } in steps {
+        let is_copy = |previous: &SequenceRow| {
+            kind.is_some()
+                && format_seconds(previous.time) == format_seconds(row.time)
+                && (&previous.src, &previous.text) == (&row.src, &row.text)
+                && previous.outcome == row.outcome
+                && !previous.dests.contains(&row.dests[0])
+        };
+        match rows.last_mut() {
+            Some(previous) if is_copy(previous) => previous.dests.extend(row.dests),
+            _ => rows.push(row),
+        }
+    }
+    rows
+}

@@ -1,0 +1,391 @@
+//! Describes each message, late arrival and fault of a run as one step.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use checker::formatting::format_seconds;
+use checker::history::Invocation;
+use checker::report::Anomaly;
+use workloads::Event;
+use workloads::event::{DropReason, MessageEvent, MessageNote, NodeEvent, NodeEventKind};
+
+use super::body::shorten;
+use super::exchanges::{Exchanges, Message, Moment};
+use crate::document::SequenceRow;
+
+/// The delay from which a message counts as late.
+const LATE_NS: u64 = 50_000_000;
+
+/// A row before folding.
+#[derive(Clone, Default)]
+pub(super) struct Step {
+    /// The position of its event.
+    position: usize,
+    pub(super) row: SequenceRow,
+    /// The type of the message. Only steps with a type are folded.
+    pub(super) kind: Option<String>,
+    /// The parts of the outcome that tell the message from its repetitions.
+    pub(super) fate: String,
+    pub(super) response: String,
+    /// The node whose state the step may change from outside, by an operation or a restart.
+    pub(super) changed_node: Option<String>,
+}
+
+/// Returns the steps of a run in order, up to the point at which `anomaly` is certain.
+pub(super) fn collect(events: &[Event], exchanges: &Exchanges<'_>, anomaly: &Anomaly) -> Vec<Step> {
+    let end = find_end(events, anomaly);
+    let describer = Describer::new(events, end, exchanges, anomaly);
+    let mut steps = Vec::new();
+    for message in exchanges.messages.values() {
+        if describer.is_shown(message) {
+            steps.push(describer.message_step(message));
+            steps.extend(describer.arrival_steps(message));
+        }
+    }
+    for (position, event) in events.iter().enumerate() {
+        if let Some(step) = describer.event_step(event) {
+            steps.push(Step { position, ..step });
+        }
+    }
+
+    steps.retain(|step| step.position <= end);
+    steps.sort_by_key(|step| step.position);
+    steps
+}
+
+/// Returns the position of the last event that `anomaly` refers to. Without an operation, its
+/// messages may be only the first of many, so the run is shown to its end.
+fn find_end(events: &[Event], anomaly: &Anomaly) -> usize {
+    let is_named = |event: &Event| match event {
+        Event::Complete(op) => anomaly.ops.contains(&op.invocation.index),
+        Event::Message(message) => anomaly.messages.contains(&message.id),
+        _ => false,
+    };
+    let end = events.iter().rposition(is_named);
+    end.filter(|_| !anomaly.ops.is_empty())
+        .unwrap_or(events.len())
+}
+
+struct Describer<'a> {
+    exchanges: &'a Exchanges<'a>,
+    anomaly: &'a Anomaly,
+    /// The indices of the operations that are shown.
+    shown_ops: BTreeSet<u64>,
+    /// The positions at which those operations start.
+    op_positions: BTreeSet<usize>,
+    /// The ID of each delivered message, by its recipient and the position of the delivery.
+    deliveries: BTreeMap<(&'a str, usize), u64>,
+    end_ns: u64,
+}
+
+impl<'a> Describer<'a> {
+    fn new(
+        events: &'a [Event],
+        end: usize,
+        exchanges: &'a Exchanges<'a>,
+        anomaly: &'a Anomaly,
+    ) -> Self {
+        let shown = select_ops(&events[..end], anomaly);
+        let mut deliveries = BTreeMap::new();
+        for (&id, message) in &exchanges.messages {
+            for Moment { position, event } in &message.deliveries {
+                deliveries.insert((&*event.dest, *position), id);
+            }
+        }
+
+        Self {
+            exchanges,
+            anomaly,
+            op_positions: shown.values().copied().collect(),
+            shown_ops: shown.into_keys().collect(),
+            deliveries,
+            end_ns: events.last().map_or(0, Event::time_ns),
+        }
+    }
+
+    fn message(&self, id: Option<u64>) -> Option<&'a Message<'a>> {
+        self.exchanges.messages.get(&id?)
+    }
+
+    /// Returns whether `message` gets a row of its own.
+    fn is_shown(&self, message: &Message<'_>) -> bool {
+        if let Some(request) = self.message(message.request) {
+            let is_relevant = self.is_shown(request) || self.is_witness(message);
+            return is_relevant && self.inline_response(request).is_none();
+        }
+        if let Some(op) = message.op {
+            return self.shown_ops.contains(&op.index);
+        }
+        if self.is_witness(message) || message.drop.is_some_and(has_failed) {
+            return true;
+        }
+
+        let send = message.send.event;
+        let is_connection = message.body.is_traffic && message.body.kind == "connection";
+        let is_setup = !send.is_internal && message.response.is_some();
+        let is_in_flight = message.deliveries.is_empty() && self.end_ns - send.time_ns < LATE_NS;
+        !is_connection && !is_setup && !is_in_flight
+    }
+
+    fn is_witness(&self, message: &Message<'_>) -> bool {
+        let is_named = |id: u64| self.anomaly.messages.contains(&id);
+        let op = self.message(message.request).unwrap_or(message).op;
+        is_named(message.send.event.id)
+            || message.response.is_some_and(is_named)
+            || op.is_some_and(|op| self.anomaly.ops.contains(&op.index))
+    }
+
+    /// Returns the response to `request` if it shares its row, because it depends on nothing else.
+    fn inline_response(&self, request: &Message<'_>) -> Option<&'a Message<'a>> {
+        let response = self.message(request.response)?;
+        let arrival = request.deliveries.first()?;
+        let responder = &*arrival.event.dest;
+        let next_delivery = self.deliveries.range((responder, arrival.position + 1)..);
+        let has_heard_more = next_delivery
+            .take_while(|(key, _)| **key < (responder, response.send.position))
+            .any(|(_, id)| *id != request.send.event.id);
+
+        let is_immediate = !has_heard_more && !is_late(*arrival, response.send);
+        let is_in_order = |message: &Message<'_>| {
+            let mut deliveries = message.deliveries.iter();
+            !deliveries.any(|delivery| self.is_out_of_order(message, *delivery))
+        };
+        (is_immediate && is_in_order(request) && is_in_order(response)).then_some(response)
+    }
+
+    /// Returns whether the row of `message` would misplace this delivery: another message on its
+    /// link has overtaken it, or an operation has started during its delay.
+    fn is_out_of_order(&self, message: &Message<'_>, delivery: Moment<'_>) -> bool {
+        let send = message.send;
+        if delivery.position <= send.position {
+            return false;
+        }
+        let mut started_ops = self.op_positions.range(send.position..delivery.position);
+        if is_late(send, delivery) && started_ops.next().is_some() {
+            return true;
+        }
+
+        let dest = &*delivery.event.dest;
+        let between = (dest, send.position)..(dest, delivery.position);
+        let last = self.deliveries.range(between).next_back();
+        let last = self.message(last.map(|(_, id)| *id));
+        last.is_some_and(|other| {
+            other.send.position > send.position
+                && other.send.event.src == send.event.src
+                && other.body.text() != message.body.text()
+        })
+    }
+
+    fn message_step(&self, message: &Message<'_>) -> Step {
+        let mut step = self.plain_step(message, message.send);
+        let mut response = String::new();
+        if let Some(inline) = self.inline_response(message) {
+            response = inline.body.text_as_response(&message.body);
+            let fate = describe_fate(inline);
+            if !fate.is_empty() {
+                response += &format!(" (response {fate})");
+            }
+        } else if let Some(op) = message.op
+            && message.response.is_none()
+        {
+            response = self.describe_completion(op);
+        }
+
+        step.fate = describe_fate(message);
+        let mut fate = step.fate.clone();
+        if let [delivery] = message.deliveries[..]
+            && is_late(message.send, delivery)
+        {
+            fate = format!("{fate} until {}", format_seconds(delivery.event.time_ns));
+        }
+
+        step.row.outcome = join(&[&fate, &response]);
+        step.row.is_lost = message.deliveries.is_empty() && message.drop.is_some();
+        step.changed_node = message
+            .op
+            .filter(|op| !op.is_final)
+            .map(|op| op.node.clone());
+        Step { response, ..step }
+    }
+
+    fn arrival_steps(&self, message: &Message<'_>) -> Vec<Step> {
+        let mut steps = Vec::new();
+        for (index, &delivery) in message.deliveries.iter().enumerate() {
+            if self.is_out_of_order(message, delivery) {
+                let mut step = self.plain_step(message, delivery);
+                let fate = if index == 0 {
+                    "arrives"
+                } else {
+                    "arrives again"
+                };
+                step.fate = fate.to_owned();
+                step.row.outcome = fate.to_owned();
+                steps.push(step);
+            }
+        }
+        steps
+    }
+
+    /// Returns a step for `message` at `moment`, without an outcome.
+    fn plain_step(&self, message: &Message<'_>, moment: Moment<'_>) -> Step {
+        let [src, dest] = message.parties().map(shorten);
+        let op = self.message(message.request).unwrap_or(message).op;
+        let row = SequenceRow {
+            time: moment.event.time_ns,
+            op: op.map(op_label).unwrap_or_default(),
+            src,
+            dests: vec![dest],
+            text: message.body.text(),
+            is_witness: self.is_witness(message),
+            ..SequenceRow::default()
+        };
+
+        // The requests of HTTP differ in more than a counter, so only equal ones are folded.
+        let body = &message.body;
+        let kind = if body.is_traffic {
+            &row.text
+        } else {
+            &body.kind
+        };
+        Step {
+            position: moment.position,
+            kind: (op.is_none() && !row.is_witness).then(|| kind.clone()),
+            row,
+            ..Step::default()
+        }
+    }
+
+    /// Returns the step for a fault, an event of a process, or an operation without a message.
+    fn event_step(&self, event: &Event) -> Option<Step> {
+        let mut step = Step::default();
+        step.row.time = event.time_ns();
+        match event {
+            Event::Fault(_) => step.row.text = shorten(&event.to_string()),
+            Event::Node(node) => {
+                step.row.text = shorten(&format!("{}: {}", node.node, describe_change(node)?));
+                step.changed_node = Some(node.node.to_string());
+            }
+            Event::Invoke(op)
+                if self.shown_ops.contains(&op.index) && self.message(op.message).is_none() =>
+            {
+                step.row.op = op_label(op);
+                step.row.src = "client".to_owned();
+                step.row.dests = vec![op.node.clone()];
+                step.row.text = shorten(&describe_op(op));
+                step.row.outcome = self.describe_completion(op);
+                step.row.is_witness = self.anomaly.ops.contains(&op.index);
+                step.changed_node = Some(op.node.clone());
+            }
+            _ => return None,
+        }
+        Some(step)
+    }
+
+    fn describe_completion(&self, op: &Invocation) -> String {
+        let Some(completion) = self.exchanges.completions.get(&op.index) else {
+            return "no response".to_owned();
+        };
+        match &completion.error {
+            Some(error) if completion.message.is_none() => format!("no response ({})", error.name),
+            Some(error) => shorten(&error.name.to_string()),
+            None => shorten(&format!("ok {}", completion.value)),
+        }
+    }
+}
+
+/// Returns the position of each operation that is shown, by its index. A final read is repeated
+/// until the nodes agree, so only its last attempt counts, and only if it is on a key of `anomaly`.
+fn select_ops(events: &[Event], anomaly: &Anomaly) -> BTreeMap<u64, usize> {
+    let mut ops = Vec::new();
+    for (position, event) in events.iter().enumerate() {
+        if let Event::Invoke(op) = event {
+            ops.push((op, position));
+        }
+    }
+    let is_witness = |op: &Invocation| anomaly.ops.contains(&op.index);
+    let witnesses = Vec::from_iter(ops.iter().map(|(op, _)| *op).filter(|op| is_witness(op)));
+    let keys = Vec::from_iter(witnesses.iter().filter_map(|op| op.key.as_ref()));
+
+    let mut shown = BTreeMap::new();
+    let mut last_attempts = BTreeMap::new();
+    for (op, position) in ops {
+        if is_witness(op) || !op.is_final {
+            shown.insert(op.index, position);
+        }
+        let is_other_key = |key| !keys.is_empty() && !keys.contains(&key);
+        if op.is_final && !op.key.as_ref().is_some_and(is_other_key) {
+            last_attempts.insert((&op.node, describe_op(op)), (op.index, position));
+        }
+    }
+    shown.extend(last_attempts.into_values());
+    shown
+}
+
+fn is_late(start: Moment<'_>, end: Moment<'_>) -> bool {
+    end.event.time_ns.saturating_sub(start.event.time_ns) >= LATE_NS
+}
+
+/// Returns whether a drop is more than the orderly end of a connection.
+fn has_failed(drop: &MessageEvent) -> bool {
+    drop.note.as_ref().is_none_or(MessageNote::is_drop)
+}
+
+/// Describes the start or the end of a process, unless it is the first start.
+fn describe_change(event: &NodeEvent) -> Option<String> {
+    use NodeEventKind::{Exited, Killed, LostChanges, Starting, Stopped};
+    match &event.kind {
+        // The report has its error.
+        Exited(exit) => Some(format!("exited with {}", exit.describe_status())),
+        Starting(2..) | Killed | Stopped(_) | LostChanges { .. } => Some(event.describe()),
+        _ => None,
+    }
+}
+
+/// Describes what happened to a message, unless it simply arrived.
+fn describe_fate(message: &Message<'_>) -> String {
+    let send = message.send;
+    let fate = match (&message.deliveries[..], message.drop) {
+        ([], Some(drop)) => match &drop.note {
+            Some(MessageNote::Dropped(DropReason::LinkCut | DropReason::RandomLoss)) | None => {
+                "dropped".to_owned()
+            }
+            Some(
+                MessageNote::Dropped(reason)
+                | MessageNote::Closed {
+                    reason: Some(reason),
+                    ..
+                },
+            ) => reason.to_string(),
+            Some(_) => "closed".to_owned(),
+        },
+        ([], None) => "still in flight at the end".to_owned(),
+        ([delivery], _) if is_late(send, *delivery) => "delayed".to_owned(),
+        ([_], _) => String::new(),
+        (_, _) => "duplicated".to_owned(),
+    };
+
+    let is_stale = matches!(send.event.note, Some(MessageNote::Stale(_)));
+    let staleness = send.event.describe_note().filter(|_| is_stale);
+    join(&[&shorten(&staleness.unwrap_or_default()), &fate])
+}
+
+fn describe_op(op: &Invocation) -> String {
+    let mut text = op.f.clone();
+    for value in op.key.iter().chain([&op.value]) {
+        if !value.is_null() {
+            text += &format!(" {value}");
+        }
+    }
+    text
+}
+
+fn op_label(op: &Invocation) -> String {
+    let phase = if op.is_final { " final" } else { "" };
+    format!("{}{phase}", op.index + 1)
+}
+
+/// Joins the phrases that are not empty with commas.
+pub(super) fn join(phrases: &[&str]) -> String {
+    let mut phrases = phrases.to_vec();
+    phrases.retain(|phrase| !phrase.is_empty());
+    phrases.join(", ")
+}

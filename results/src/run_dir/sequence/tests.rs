@@ -1,0 +1,208 @@
+//! Tests the rows of small runs whose events are written by hand.
+
+use std::sync::Arc;
+
+use checker::history::{Completion, EventKind, Invocation, Operation};
+use checker::report::AnomalyKind;
+use proptest::prelude::*;
+use serde_json::{Value, json};
+use workloads::event::{DropReason, MessageEvent, MessageEventKind};
+
+use super::*;
+
+const MS: u64 = 1_000_000;
+
+/// The events of a run, in any order.
+#[derive(Default)]
+struct TestRun {
+    events: Vec<Event>,
+    message_count: u64,
+    op_count: u64,
+}
+
+impl TestRun {
+    /// Sends a message that arrives at each of `arrivals_ms`, or is dropped. Returns its ID.
+    fn send(&mut self, sent_ms: u64, route: [&str; 2], body: &Value, arrivals_ms: &[u64]) -> u64 {
+        self.message_count += 1;
+        let send = MessageEvent {
+            time_ns: sent_ms * MS,
+            id: self.message_count,
+            kind: MessageEventKind::Send,
+            src: route[0].into(),
+            dest: route[1].into(),
+            is_internal: !route.contains(&"c1"),
+            body: Arc::from(serde_json::value::to_raw_value(body).expect("JSON")),
+            note: None,
+        };
+
+        self.events.push(Event::Message(send.clone()));
+        for arrival_ms in arrivals_ms {
+            self.events.push(Event::Message(MessageEvent {
+                time_ns: arrival_ms * MS,
+                kind: MessageEventKind::Deliver,
+                ..send.clone()
+            }));
+        }
+        if arrivals_ms.is_empty() {
+            self.events.push(Event::Message(MessageEvent {
+                kind: MessageEventKind::Drop,
+                note: Some(DropReason::LinkCut.into()),
+                ..send
+            }));
+        }
+        self.message_count
+    }
+
+    /// Adds an operation that `node` answers at once. Returns its index.
+    fn call(&mut self, time_ms: u64, node: &str, mut request: Value, mut response: Value) -> u64 {
+        let index = 2 * self.op_count;
+        self.op_count += 1;
+        let f = request["type"].as_str().expect("a type").to_owned();
+        request["msg_id"] = json!(self.op_count);
+        response["in_reply_to"] = json!(self.op_count);
+        response["type"] = json!(format!("{f}_ok"));
+
+        let invocation = Invocation {
+            index,
+            time_ns: time_ms * MS,
+            process: 0,
+            f,
+            key: None,
+            value: Value::Null,
+            node: node.to_owned(),
+            message: Some(self.message_count + 1),
+            is_final: false,
+        };
+        self.events.push(Event::Invoke(invocation.clone().into()));
+        self.send(time_ms, ["c1", node], &request, &[time_ms]);
+        let completion = Completion {
+            index: index + 1,
+            time_ns: time_ms * MS,
+            kind: EventKind::Ok,
+            value: Value::Null,
+            message: Some(self.send(time_ms, [node, "c1"], &response, &[time_ms])),
+            error: None,
+            commit_ts: None,
+        };
+        self.events.push(Event::Complete(Box::new(Operation {
+            invocation,
+            completion,
+        })));
+        index
+    }
+
+    /// Ends the run with a read that is the witness, and returns its rows.
+    fn finish(mut self, time_ms: u64) -> Vec<SequenceRow> {
+        let mut anomaly = Anomaly::new(AnomalyKind::LostAdd, "wrong");
+        let read = self.call(time_ms, "n1", json!({"type": "read"}), json!({"value": 0}));
+        anomaly.ops.push(read);
+        self.events.sort_by_key(Event::time_ns);
+        to_rows(&self.events, &anomaly, false)
+    }
+}
+
+fn format_rows(rows: &[SequenceRow]) -> String {
+    let format = |row: &SequenceRow| {
+        let time_ms = row.time / MS;
+        let parts = [&row.op, &row.route(), &row.text, &row.outcome];
+        format!("{time_ms} {}\n", steps::join(&parts.map(String::as_str)))
+    };
+    rows.iter().map(format).collect()
+}
+
+fn count(n: u64) -> Value {
+    json!({"type": "count", "n": n})
+}
+
+#[test]
+fn request_shares_a_row_with_its_response_and_has_no_ids() {
+    let mut run = TestRun::default();
+    run.call(0, "n0", json!({"type": "add", "delta": 3}), json!({}));
+    run.send(1, ["n0", "n1"], &count(3), &[]);
+
+    insta::assert_snapshot!(format_rows(&run.finish(900)), @r#"
+    0 1, c1 → n0, add {"delta":3}, ok
+    1 n0 → n1, count {"n":3}, dropped
+    900 3, c1 → n1, read, {"value":0}
+    "#);
+}
+
+#[test]
+fn overtaken_message_gets_a_row_for_its_arrival() {
+    let mut run = TestRun::default();
+    run.send(10, ["n0", "n1"], &count(1), &[400]);
+    run.send(20, ["n0", "n1"], &count(2), &[21]);
+
+    insta::assert_snapshot!(format_rows(&run.finish(900)), @r#"
+    10 n0 → n1, count {"n":1}, delayed until 0.400 s
+    20 n0 → n1, count {"n":2}
+    400 n0 → n1, count {"n":1}, arrives
+    900 1, c1 → n1, read, {"value":0}
+    "#);
+}
+
+#[test]
+fn repeated_messages_and_copies_are_folded() {
+    let mut run = TestRun::default();
+    for time_ms in (0..800).step_by(100) {
+        run.send(time_ms, ["n0", "n1"], &count(1), &[time_ms + 1]);
+        run.send(time_ms, ["n0", "n2"], &count(1), &[time_ms + 1]);
+    }
+
+    insta::assert_snapshot!(format_rows(&run.finish(900)), @r#"
+    0 n0 → n1, n2, count {"n":1} (8× until 0.700 s)
+    900 1, c1 → n1, read, {"value":0}
+    "#);
+}
+
+#[test]
+fn numbered_heartbeats_keep_their_first_and_last() {
+    let mut run = TestRun::default();
+    for number in 0..80 {
+        run.send(
+            number * 10,
+            ["n0", "n1"],
+            &count(number),
+            &[number * 10 + 1],
+        );
+    }
+
+    insta::assert_snapshot!(format_rows(&run.finish(900)), @r#"
+    0 n0 → n1, count {"n":0}
+    790 n0 → n1, count {"n":79} (after 78 of this type)
+    900 1, c1 → n1, read, {"value":0}
+    "#);
+}
+
+proptest! {
+    /// A run that fits on a screen loses nothing to folding.
+    #[test]
+    fn every_message_and_drop_is_shown(
+        messages in prop::collection::vec(
+            (0..500u64, 0..3usize, 0..3u64, prop::option::of(1..300u64)),
+            0..7,
+        ),
+    ) {
+        const ROUTES: [[&str; 2]; 3] = [["n0", "n1"], ["n0", "n2"], ["n2", "n1"]];
+        let mut run = TestRun::default();
+        for &(time_ms, route, n, delay_ms) in &messages {
+            let arrivals = Vec::from_iter(delay_ms.map(|delay_ms| time_ms + delay_ms));
+            run.send(time_ms, ROUTES[route], &count(n), &arrivals);
+        }
+
+        let rows = run.finish(900);
+
+        prop_assert!(rows.is_sorted_by_key(|row| row.time));
+        for (time_ms, route, n, delay_ms) in messages {
+            let [src, dest] = ROUTES[route];
+            let is_shown = |row: &SequenceRow| {
+                row.time <= time_ms * MS
+                    && row.src == src
+                    && row.dests.iter().any(|name| name == dest)
+                    && row.text.starts_with(&format!("count {{\"n\":{n}}}"))
+                    && row.is_lost == delay_ms.is_none()
+            };
+            prop_assert!(rows.iter().any(is_shown), "{}", format_rows(&rows));
+        }
+    }
+}
