@@ -183,11 +183,12 @@ fn user_without_other_quotas() {
     require!(host::virtual_time());
     let env = require!(TestEnv::with_tools(&["unshare", "prlimit", "python3"]));
     require!(host::full_sandbox());
-    let run = |limit: &str, code: &str| {
+    // A node on stdin has fewer of its system calls trapped than a test command.
+    let run = |limit: &str, code: &str, mode: &str| {
         let program = format!("import ctypes, resource\nlibc = ctypes.CDLL(None)\n{code}");
         env.write("app/test.py", &program);
         // The limits of a new user namespace affect no other test.
-        let test = "splitbrain test --format json -- python3 test.py";
+        let test = format!("splitbrain test --format json {mode} test.py");
         env.write("script", &format!("cd app\n{limit} {test}"));
         env.command("unshare -r sh script").capture().json()
     };
@@ -218,11 +219,12 @@ fn user_without_other_quotas() {
             "`ulimit -n`, which also limits the descriptors in flight",
         ),
     ] {
-        assert_host_fault(&run(limit, code), HostFault::UserQuota(quota));
+        let as_node = "-w echo --node-count 1 --bin python3 --";
+        assert_host_fault(&run(limit, code, as_node), HostFault::UserQuota(quota));
     }
 
     let own_limit = "resource.setrlimit(resource.RLIMIT_NOFILE, (3, 3))\n\
                      assert libc.inotify_init() == -1";
-    let document = run("", own_limit);
+    let document = run("", own_limit, "-- python3");
     assert_eq!(document["verdict"], "valid", "{document:#}");
 }

@@ -63,12 +63,9 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
         .only_if(IS_UNUSUAL_SEND)
         .translate(paths::translate_destination)
         .switch_point(),
-    Row::send(libc::SYS_sendmsg, Transfer::Message)
-        .only_if(OnNetwork)
-        .switch_point(),
-    Row::send(libc::SYS_sendmmsg, Transfer::Batch)
-        .only_if(OnNetwork)
-        .switch_point(),
+    // These can pass descriptors, which count against a quota of the user.
+    Row::send(libc::SYS_sendmsg, Transfer::Message).switch_point(),
+    Row::send(libc::SYS_sendmmsg, Transfer::Batch).switch_point(),
     Row::send(libc::SYS_sendfile, Transfer::File)
         .only_if(OnNetwork)
         .on_disk(Write(WriteCall::Sendfile))
