@@ -188,7 +188,9 @@ async fn prepare_with_placeholders(
     options: &BuildOptions,
     settings: &Settings,
 ) -> ItemProgram {
-    let candidates = item.labels().map(|label| given.for_item(label, workload));
+    let candidates = item
+        .labels()
+        .map(|label| given.given_for_item(label, workload));
     for candidate in &candidates {
         let bin = candidate.to_absolute(Path::new("."), settings).bin;
         let (path, _) = split_entry(&bin);

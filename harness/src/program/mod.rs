@@ -197,22 +197,28 @@ impl Program {
     }
 
     /// Returns a copy for one suite item, with the placeholders `{item}` and `{workload}`
-    /// substituted in its path and arguments.
+    /// substituted in its arguments. Its path stays, because a submission may have chosen it.
     #[must_use]
     pub fn for_item(&self, item: &str, workload: &str) -> Self {
-        let fill = |text: &str| fill_placeholders(text, item, workload);
+        let fill = |text: &String| fill_placeholders(text, item, workload);
         Self {
-            bin: self
-                .bin
-                .to_str()
-                .map_or(self.bin.clone(), |bin| fill(bin).into()),
-            args: self.args.iter().map(|arg| fill(arg)).collect(),
+            args: self.args.iter().map(fill).collect(),
             source: self
                 .source
                 .as_ref()
                 .map(|source| Box::new(source.for_item(item, workload))),
             ..self.clone()
         }
+    }
+
+    /// Like [`Self::for_item`], but also substitutes them in the path, which must be the user's.
+    #[must_use]
+    pub(crate) fn given_for_item(&self, item: &str, workload: &str) -> Self {
+        let mut program = self.for_item(item, workload);
+        if let Some(bin) = self.bin.to_str() {
+            program.bin = fill_placeholders(bin, item, workload).into();
+        }
+        program
     }
 
     /// Returns a copy whose paths are resolved against `base`. This is needed because each node

@@ -2,7 +2,7 @@
 
 use support::{CommandExt, require};
 
-use super::course::{CANARY, Course, Level, node};
+use super::course::{CANARY, Course, Level, echo_item, node};
 
 const CHECK: &str = "import json\nassert json.load(open('answer.txt')) == 42\n";
 /// The end of every student's program, which must keep running.
@@ -181,6 +181,20 @@ fn file_names_do_not_rewrite_a_command() {
     for student in ["option", "shell", "code"] {
         class.assert_points(student, Some(0));
     }
+}
+
+#[test]
+fn placeholder_in_a_file_name_is_not_filled_in() {
+    let course = require!(Course::new(&[]));
+    course.write_suite(&echo_item("one", 1, ""));
+    let program = format!("#!/usr/bin/python3\n{}", node(""));
+    course.write("class/eve/{item}", &program);
+    course.write(
+        "class/eve/splitbrain.toml",
+        "build = 'chmod +x *item* && ln -s /bin/false one'\nprogram.one = '?item?'",
+    );
+
+    course.grade_class("").assert_points("eve", Some(10));
 }
 
 in_every_setup!(temporary_files_of_a_judge_are_private, tools: &[]);

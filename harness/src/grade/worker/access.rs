@@ -176,7 +176,7 @@ fn for_each_item(request: &GradeRequest, program: &Program, settings: &Settings)
     let mut programs = Vec::new();
     for item in &request.suite.items {
         for label in item.labels() {
-            programs.push(program.for_item(label, request.suite.workload_name(item)));
+            programs.push(program.given_for_item(label, request.suite.workload_name(item)));
         }
     }
     programs.dedup();
