@@ -351,6 +351,28 @@ fn without_landlock_a_class_is_graded_in_turn_and_its_course_is_closed_again() {
 }
 
 #[test]
+fn without_landlock_a_suite_with_a_peer_is_refused() {
+    let course = require!(Course::with_setup(User::Root, Level::Bare, &[]));
+    course.write_suite(
+        r#"[[item]]
+        id = "pair"
+        kind = "transcript"
+        nodes = ["n1", "n2"]
+        peers.n2 = "peer.py"
+        input = '{"src":"c1","dest":"n1","body":{"type":"echo","msg_id":1,"echo":7}}'
+        output = '{"type":"echo_ok","echo":7}'"#,
+    );
+    course.write("peer.py", &format!("#!/usr/bin/python3\n{}", node("")));
+    course.command("chmod +x peer.py").capture();
+    course.write("class/eve/node.py", &node(""));
+
+    let output = run_step(&course, "grade suite.toml --all class");
+
+    assert_eq!(output.exit_code, Some(78), "{output}");
+    assert!(output.stderr.contains("peer.py"), "{output}");
+}
+
+#[test]
 fn build_that_fails_beside_a_classmate_is_repeated_alone() {
     let course = require!(Course::new(&[]));
     // This server stands for a resource that a classmate occupies. It answers only the second call.

@@ -27,13 +27,12 @@ pub(crate) fn suite_access(
         ..Program::new("", args)
     };
     let mut programs = Vec::new();
+    let mut peers = Vec::new();
     for request in request.with_nested() {
         programs.extend(for_each_item(request, &without_bin, settings));
         for item in &request.suite.items {
             match &item.kind {
-                ItemKind::Transcript(case) => {
-                    programs.extend(case.peers.values().map(|peer| Program::new(peer, &[])));
-                }
+                ItemKind::Transcript(case) => peers.extend(case.peers.values().map(PathBuf::from)),
                 ItemKind::Run(run) => {
                     if let Ok(scenario) = workloads::resolve_scenario(&run.options) {
                         programs.extend(named_programs(scenario, settings));
@@ -43,9 +42,11 @@ pub(crate) fn suite_access(
             }
         }
     }
+    programs.extend(peers.iter().map(|peer| Program::new(peer, &[])));
     programs.dedup();
     WorkerAccess {
         programs,
+        peers,
         ..WorkerAccess::default()
     }
 }

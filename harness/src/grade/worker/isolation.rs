@@ -15,6 +15,9 @@ pub(super) fn isolate_submissions<S, P>(
         return Ok(());
     };
     let mut settings = executor.settings.with_trust(first.trust)?;
+    if let Some(peer) = tasks.iter().flat_map(|task| &task.access.peers).next() {
+        file_modes::refuse_peer(peer, &settings)?;
+    }
 
     let store = WorkerAccess {
         hidden: vec![DEFAULT_STORE_DIR.into()],

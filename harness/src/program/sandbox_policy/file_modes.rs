@@ -123,6 +123,20 @@ pub(crate) fn refuse_unknown_course(settings: &Settings) -> Result<(), Isolation
     accept_with_consent(refusal, settings)
 }
 
+/// Refuses to run a submission beside the teacher's `peer`, whose files it could read, unless the
+/// user has accepted a partial sandbox.
+pub(crate) fn refuse_peer(peer: &Path, settings: &Settings) -> Result<(), IsolationError> {
+    if !apply(settings) {
+        return Ok(());
+    }
+
+    let refusal = IsolationError::Refused {
+        risk: format!("reading the peer {} and its directory", peer.display()),
+        remedy: "Grade on a machine with namespaces, or with Landlock (Linux 6.2).".to_owned(),
+    };
+    accept_with_consent(refusal, settings)
+}
+
 fn is_open(path: &Path) -> bool {
     let allows = |part: &Path, bits| part.metadata().is_ok_and(|file| file.mode() & bits != 0);
     allows(path, OTHERS) && path.ancestors().skip(1).all(|dir| allows(dir, 0o001))
