@@ -280,6 +280,7 @@ impl GradeTarget {
             programs_dir: if uses_dir { self.dir.clone() } else { None },
             sub_suites,
             item_programs: BTreeMap::new(),
+            has_unbuilt_candidate: false,
             seed: self.seed,
             clock: self.clock,
             dir: PathBuf::new(),

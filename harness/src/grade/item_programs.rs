@@ -124,7 +124,9 @@ impl GradeRequest {
             };
             ItemProgram { name, program }
         })
-        .await
+        .await?;
+        self.has_unbuilt_candidate = finder.has_failed_build();
+        Ok(())
     }
 
     /// Calls `prepare` for each item that runs the default program, also in nested suites.

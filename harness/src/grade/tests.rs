@@ -196,6 +196,7 @@ fn grade_small_suite(stopped: bool) -> (GradeDocument, RecordingObserver) {
         clock: ClockMode::Auto,
         sub_suites: BTreeMap::new(),
         item_programs: BTreeMap::new(),
+        has_unbuilt_candidate: false,
         suite: Suite::parse(SUITE, &workloads::resolve_built_in).unwrap(),
         program: Some(Program {
             bin,

@@ -67,6 +67,11 @@ impl<'a> Finder<'a> {
         }
     }
 
+    /// Returns whether the build of any program has failed, even if another one was chosen.
+    pub(crate) fn has_failed_build(&self) -> bool {
+        self.built.values().any(Result::is_err)
+    }
+
     /// Chooses the program of `item` without running anything, unless that takes a probe.
     pub(crate) fn find_by_name(
         &self,
@@ -353,6 +358,7 @@ impl<'a> Finder<'a> {
         let recipe = self.candidates.choose(&[path], &self.workspace.settings)?;
         let mut program = match self.build(&recipe).await {
             Ok(program) => program.for_item("", &workload.name),
+            Err(error) if error.kind == PrepareErrorKind::MachineFailed => return Err(error),
             Err(error) => {
                 return Ok(ProbeOutcome {
                     result: ProbeResult::NotBuilt,

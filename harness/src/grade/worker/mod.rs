@@ -37,7 +37,7 @@ use crate::prepare::{PrepareError, PrepareErrorKind, Workspace};
 use crate::program::Settings;
 use crate::program::sandbox_policy::{Trust, WorkerAccess};
 use crate::supervisor::cancellation::{Cancellation, RunLimits};
-use crate::workers::{Executor, Task};
+use crate::workers::{Executor, Task, send_notice};
 pub(crate) use access::{given_access, submission_access, suite_access};
 use budget::TimeBudget;
 pub(crate) use given::GivenProgram;
@@ -189,6 +189,9 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
     ) -> GradeDocument {
         request.dir.clone_from(&self.dir);
         budget.add_runs(request);
+        if request.has_unbuilt_candidate {
+            send_notice::<Self>(GradeNotice::CandidateNotBuilt);
+        }
         let mut observer = NoticeSender::new(self, budget);
         let mut document = executor
             .block_on(async |stop, settings| grade(request, &mut observer, stop, settings).await);

@@ -29,6 +29,8 @@ pub(crate) enum GradeNotice {
     Problem(String),
     Calibration(Timing),
     ItemFinish(Box<ItemResult>),
+    /// A program was ruled out because its build failed, which a classmate may have caused.
+    CandidateNotBuilt,
     /// All items have their points, and failures are about to be shrunk.
     Scored {
         points: u32,

@@ -54,6 +54,7 @@ pub(crate) fn grade_all<S: SuiteSource, P: Subject>(
         current_steps: vec![None; tasks.len()],
         start_times: vec![None; tasks.len()],
         has_lacked_space: vec![false; tasks.len()],
+        has_unbuilt_candidate: vec![false; tasks.len()],
         tasks,
         suite,
         settings: executor.settings.clone(),
@@ -70,6 +71,8 @@ struct GradeQueue<'a, S, P> {
     start_times: Vec<Option<Instant>>,
     /// Whether a disk was nearly full during each task.
     has_lacked_space: Vec<bool>,
+    /// Whether a failed build may have decided the choice of each task's programs.
+    has_unbuilt_candidate: Vec<bool>,
     pending: VecDeque<usize>,
     retries: VecDeque<usize>,
     is_retrying: bool,
@@ -128,6 +131,7 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
                         .insert(step, StepOutcome::Finished(result));
                 }
             }
+            GradeNotice::CandidateNotBuilt => self.has_unbuilt_candidate[index] = true,
             other => self.listener.on_notice(other),
         }
     }
@@ -195,7 +199,8 @@ impl<S, P> GradeQueue<'_, S, P> {
 
     /// Returns whether the machine or another submission may have spoiled `item`.
     fn is_doubtful(&self, index: usize, item: &ItemResult) -> bool {
-        let may_be_victim = (self.has_lacked_space[index] && item.verdict != Verdict::Valid)
+        let is_disturbed = self.has_lacked_space[index] || self.has_unbuilt_candidate[index];
+        let may_be_victim = (is_disturbed && item.verdict != Verdict::Valid)
             || item.leaves().into_iter().any(has_failed_build);
         item.is_worth_retrying() || (self.is_parallel && may_be_victim)
     }
