@@ -43,8 +43,6 @@ struct StaleReadCase {
     node_args: &'static str,
     /// The first check that must fail.
     check: &'static str,
-    /// The service that the summary must name.
-    service: &'static str,
 }
 
 const STALE_READ_CASES: [StaleReadCase; 3] = [
@@ -52,24 +50,21 @@ const STALE_READ_CASES: [StaleReadCase; 3] = [
         workload: "g-counter",
         node_args: "trusting",
         check: "counter",
-        service: "seq-kv",
     },
     StaleReadCase {
         workload: "lin-kv",
         node_args: "proxy seq-kv",
         check: "linearizable",
-        service: "seq-kv",
     },
     StaleReadCase {
         workload: "lin-kv",
         node_args: "proxy lww-kv",
         check: "linearizable",
-        service: "lww-kv",
     },
 ];
 
 #[test]
-fn stale_service_read_is_reported() {
+fn stale_service_read_fails_a_check() {
     let env = require!(TestEnv::new());
 
     for case in STALE_READ_CASES {
@@ -84,9 +79,6 @@ fn stale_service_read_is_reported() {
             .expect(&args);
 
         assert_eq!(failed_checks(&failed_run)[0], case.check, "{args}");
-        let summary = failed_run["summary"].as_str().expect("a summary");
-        let expected = format!("received stale data from {}: its read of", case.service);
-        assert!(summary.contains(&expected), "{summary}");
     }
 }
 

@@ -15,9 +15,6 @@ use serde_json::Value;
 pub(super) trait Version: Display {
     /// The data type: `lww-register`, `mv-register` or `g-set`.
     const MODEL: ModelKind;
-
-    /// Returns advice for an anomaly, given the versions that its reads returned.
-    fn hint(kind: AnomalyKind, returned: &[&Self]) -> &'static str;
 }
 
 /// The acknowledged updates and the final reads of each key.
@@ -292,11 +289,9 @@ fn to_anomaly<V: Version>(key: &str, found: &Anomaly<u32>, sources: &[Source<'_,
 
     // List the reads first. A lost update precedes them in `found.ops`.
     let mut states = Vec::new();
-    let mut returned = Vec::new();
     for &op in &found.ops {
         if let Source::Read(read) = sources[op as usize] {
             anomaly = anomaly.with_op(&read.op);
-            returned.extend(&read.versions);
             states.push(read.describe());
         }
     }
@@ -311,11 +306,10 @@ fn to_anomaly<V: Version>(key: &str, found: &Anomaly<u32>, sources: &[Source<'_,
     }
 
     let states = states.join(", but ");
-    let description = match V::MODEL {
+    anomaly.summary = match V::MODEL {
         ModelKind::GSet => found.summary.clone(),
         _ => format!("{label} on key {key:?}: in the final reads, {states}{expected}."),
     };
-    anomaly.summary = format!("{description} {}", V::hint(kind, &returned));
     anomaly
 }
 

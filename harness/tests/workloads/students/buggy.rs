@@ -168,11 +168,7 @@ fn reports_vector_clock_bugs() {
 #[test]
 fn reports_counter_bugs() {
     let cases = [
-        counter_case(
-            "counter/wrong_naive.py",
-            "counter/lost-add",
-            "counted only its own adds",
-        ),
+        counter_case("counter/wrong_naive.py", "counter/lost-add", "final read"),
         counter_case(
             "counter/wrong_ignores_delta.py",
             "counter/lost-add",
@@ -226,28 +222,28 @@ fn reports_digest_bugs() {
         anti_entropy_case(
             "anti-entropy/wrong_unsorted_hash.py",
             "digest/digest-mismatch",
-            "Sort the elements",
+            "different digests for the same set",
         ),
         anti_entropy_case(
             "anti-entropy/wrong_set_order.py",
             "digest/digest-mismatch",
-            "Sort the elements",
+            "different digests for the same set",
         ),
         anti_entropy_case(
             "anti-entropy/wrong_builtin_hash.py",
             "digest/digest-mismatch",
-            "the same result in every process",
+            "different digests for the same set",
         ),
         anti_entropy_case(
             "anti-entropy/wrong_digest_is_sum.py",
             "digest/digest-mismatch",
-            "on their sum",
+            "for different sets",
         )
         .single_node(),
         anti_entropy_case(
             "anti-entropy/wrong_count_broadcasts.py",
             "digest/wrong-count",
-            "arrives twice",
+            "the size of the set",
         )
         .single_node(),
     ];

@@ -20,7 +20,7 @@ pub(super) struct Message<'a> {
     pub(super) send: Moment<'a>,
     pub(super) body: Body,
     pub(super) deliveries: Vec<Moment<'a>>,
-    pub(super) drop: Option<&'a MessageEvent>,
+    pub(super) drop: Option<Moment<'a>>,
     /// The ID of the first response.
     pub(super) response: Option<u64>,
     /// The ID of the message to which this is the first response.
@@ -92,7 +92,7 @@ impl<'a> Exchanges<'a> {
         } else if let Some(message) = self.messages.get_mut(&event.id) {
             match event.kind {
                 MessageEventKind::Deliver => message.deliveries.push(moment),
-                _ => message.drop = Some(event),
+                _ => message.drop = Some(moment),
             }
         }
     }

@@ -79,11 +79,11 @@ impl Folding {
             } else if group.len() > 1 {
                 let end = format_seconds(steps[last].row.time);
                 let link = |index: &usize| steps[*index].row.route();
-                let links = match BTreeSet::from_iter(group.iter().map(link)).len() {
-                    1 => String::new(),
-                    count => format!(" on {count} links"),
+                let count = group.len();
+                step.row.text += &match BTreeSet::from_iter(group.iter().map(link)).len() {
+                    1 => format!(" ({count}× until {end})"),
+                    links => format!(" (and {} more on {links} links until {end})", count - 1),
                 };
-                step.row.text += &format!(" ({}×{links} until {end})", group.len());
                 step.row.outcome = join(&[&step.fate, &step.response]);
             }
             kept.insert(first, step);

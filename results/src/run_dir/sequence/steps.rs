@@ -6,7 +6,7 @@ use checker::formatting::format_seconds;
 use checker::history::Invocation;
 use checker::report::Anomaly;
 use workloads::Event;
-use workloads::event::{DropReason, MessageEvent, MessageNote, NodeEvent, NodeEventKind};
+use workloads::event::{DropReason, MessageNote, NodeEvent, NodeEventKind};
 
 use super::body::shorten;
 use super::exchanges::{Exchanges, Message, Moment};
@@ -84,7 +84,7 @@ impl<'a> Describer<'a> {
         exchanges: &'a Exchanges<'a>,
         anomaly: &'a Anomaly,
     ) -> Self {
-        let shown = select_ops(&events[..end], anomaly);
+        let shown = select_ops(&events[..end], exchanges, anomaly);
         let mut deliveries = BTreeMap::new();
         for (&id, message) in &exchanges.messages {
             for Moment { position, event } in &message.deliveries {
@@ -176,7 +176,12 @@ impl<'a> Describer<'a> {
     }
 
     fn message_step(&self, message: &Message<'_>) -> Step {
-        let mut step = self.plain_step(message, message.send);
+        let end = find_break(message);
+        let mut step = self.plain_step(message, end.unwrap_or(message.send));
+        if end.is_some() {
+            step.row.text = "established connection".to_owned();
+        }
+
         let mut response = String::new();
         if let Some(inline) = self.inline_response(message) {
             response = inline.body.text_as_response(&message.body);
@@ -239,16 +244,16 @@ impl<'a> Describer<'a> {
             ..SequenceRow::default()
         };
 
-        // The requests of HTTP differ in more than a counter, so only equal ones are folded.
-        let body = &message.body;
-        let kind = if body.is_traffic {
-            &row.text
+        // The programs on sockets have roles, and their requests differ in more than a counter. So
+        // only the equal ones of one sender are folded.
+        let kind = if message.body.is_traffic {
+            format!("{} {}", row.src, row.text)
         } else {
-            &body.kind
+            message.body.kind.clone()
         };
         Step {
             position: moment.position,
-            kind: (op.is_none() && !row.is_witness).then(|| kind.clone()),
+            kind: (op.is_none() && !row.is_witness).then_some(kind),
             row,
             ..Step::default()
         }
@@ -294,7 +299,11 @@ impl<'a> Describer<'a> {
 
 /// Returns the position of each operation that is shown, by its index. A final read is repeated
 /// until the nodes agree, so only its last attempt counts, and only if it is on a key of `anomaly`.
-fn select_ops(events: &[Event], anomaly: &Anomaly) -> BTreeMap<u64, usize> {
+fn select_ops(
+    events: &[Event],
+    exchanges: &Exchanges<'_>,
+    anomaly: &Anomaly,
+) -> BTreeMap<u64, usize> {
     let mut ops = Vec::new();
     for (position, event) in events.iter().enumerate() {
         if let Event::Invoke(op) = event {
@@ -306,17 +315,22 @@ fn select_ops(events: &[Event], anomaly: &Anomaly) -> BTreeMap<u64, usize> {
     let keys = Vec::from_iter(witnesses.iter().filter_map(|op| op.key.as_ref()));
 
     let mut shown = BTreeMap::new();
-    let mut last_attempts = BTreeMap::new();
-    for (op, position) in ops {
-        if is_witness(op) || !op.is_final {
+    let mut later_requests = BTreeSet::new();
+    let mut later_results = BTreeSet::new();
+    for (op, position) in ops.into_iter().rev() {
+        let is_other_key = |key| !keys.is_empty() && !keys.contains(&key);
+        let mut is_relevant = !op.is_final;
+        if op.is_final && !op.key.as_ref().is_some_and(is_other_key) {
+            let completion = exchanges.completions.get(&op.index);
+            let result = completion.map(|completion| completion.value.to_string());
+            let key = op.key.as_ref().map(ToString::to_string);
+            is_relevant = later_requests.insert((&op.node, describe_op(op)));
+            is_relevant &= later_results.insert((&op.node, &op.f, key, result));
+        }
+        if is_relevant || is_witness(op) {
             shown.insert(op.index, position);
         }
-        let is_other_key = |key| !keys.is_empty() && !keys.contains(&key);
-        if op.is_final && !op.key.as_ref().is_some_and(is_other_key) {
-            last_attempts.insert((&op.node, describe_op(op)), (op.index, position));
-        }
     }
-    shown.extend(last_attempts.into_values());
     shown
 }
 
@@ -325,8 +339,16 @@ fn is_late(start: Moment<'_>, end: Moment<'_>) -> bool {
 }
 
 /// Returns whether a drop is more than the orderly end of a connection.
-fn has_failed(drop: &MessageEvent) -> bool {
-    drop.note.as_ref().is_none_or(MessageNote::is_drop)
+fn has_failed(drop: Moment<'_>) -> bool {
+    drop.event.note.as_ref().is_none_or(MessageNote::is_drop)
+}
+
+/// Returns the end of a connection that has carried data before it failed.
+fn find_break<'a>(message: &Message<'a>) -> Option<Moment<'a>> {
+    message.drop.filter(|drop| match drop.event.note {
+        Some(MessageNote::Closed { bytes, .. }) => bytes != [0, 0],
+        _ => false,
+    })
 }
 
 /// Describes the start or the end of a process, unless it is the first start.
@@ -344,7 +366,7 @@ fn describe_change(event: &NodeEvent) -> Option<String> {
 fn describe_fate(message: &Message<'_>) -> String {
     let send = message.send;
     let fate = match (&message.deliveries[..], message.drop) {
-        ([], Some(drop)) => match &drop.note {
+        ([], Some(drop)) => match &drop.event.note {
             Some(MessageNote::Dropped(DropReason::LinkCut | DropReason::RandomLoss)) | None => {
                 "dropped".to_owned()
             }

@@ -6,7 +6,7 @@ use checker::history::{Completion, EventKind, Invocation, Operation};
 use checker::report::AnomalyKind;
 use proptest::prelude::*;
 use serde_json::{Value, json};
-use workloads::event::{DropReason, MessageEvent, MessageEventKind};
+use workloads::event::{DropReason, MessageEvent, MessageEventKind, MessageNote};
 
 use super::*;
 
@@ -170,6 +170,24 @@ fn numbered_heartbeats_keep_their_first_and_last() {
     insta::assert_snapshot!(format_rows(&run.finish(900)), @r#"
     0 n0 → n1, count {"n":0}
     790 n0 → n1, count {"n":79} (after 78 of this type)
+    900 1, c1 → n1, read, {"value":0}
+    "#);
+}
+
+#[test]
+fn connection_that_breaks_later_is_shown_at_its_end() {
+    let mut run = TestRun::default();
+    run.send(10, ["n0", "n1"], &json!({"type": "connection"}), &[]);
+    if let Some(Event::Message(end)) = run.events.last_mut() {
+        end.time_ns = 500 * MS;
+        end.note = Some(MessageNote::Closed {
+            reason: Some(DropReason::LinkCut),
+            bytes: [20, 4],
+        });
+    }
+
+    insta::assert_snapshot!(format_rows(&run.finish(900)), @r#"
+    500 n0 → n1, established connection, the link is cut
     900 1, c1 → n1, read, {"value":0}
     "#);
 }

@@ -92,8 +92,7 @@ impl BandwidthCheck {
         if 2 * carried >= total && self.needless_transfer.is_none() {
             let summary = format!(
                 "Unnecessary transfer: {} sent {carried} elements ({} bytes) to {} at {:.1} s, \
-                 although every node has had all {total} since {:.1} s. Send only the digest, and \
-                 send elements after a mismatch.",
+                 although every node has had all {total} since {:.1} s.",
                 message.src,
                 body.len(),
                 message.dest,

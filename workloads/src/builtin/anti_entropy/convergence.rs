@@ -31,10 +31,6 @@ pub(super) struct ConvergenceCheck {
 
 impl Version for u64 {
     const MODEL: ModelKind = ModelKind::GSet;
-
-    fn hint(_: AnomalyKind, _: &[&Self]) -> &'static str {
-        "Keep comparing digests and transferring the differences until both sides match."
-    }
 }
 
 impl ConvergenceCheck {

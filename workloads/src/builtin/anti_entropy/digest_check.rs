@@ -88,9 +88,7 @@ impl DigestCheck {
             let only_later = observed.bounds.certain.difference(&other.bounds.possible);
             format!(
                 "Digest collision: {nodes} returned the digest {} for different sets. Only the set \
-                 at op {} has {}, and only the set at op {} has {}. Hash the sorted elements with \
-                 separators, and do not rely on their sum, xor or count. If you cache the \
-                 digest, recompute it whenever the set changes.",
+                 at op {} has {}, and only the set at op {} has {}.",
                 observed.digest,
                 other.op + 1,
                 interner.format_set(&only_earlier),
@@ -100,8 +98,7 @@ impl DigestCheck {
         } else {
             format!(
                 "Digest mismatch: {nodes} returned different digests for the same set {}: {} (op \
-                 {}) and {} (op {}). Sort the elements before hashing them, and use a hash \
-                 function that gives the same result in every process.",
+                 {}) and {} (op {}).",
                 interner.format_set(&observed.bounds.certain),
                 other.digest,
                 other.op + 1,
@@ -138,7 +135,7 @@ impl DigestCheck {
                 .unwrap_or("Acknowledged elements are missing.");
             (AnomalyKind::WrongCount, hint)
         } else {
-            let hint = "An element that arrives twice must be counted only once.";
+            let hint = "`count` is the size of the set.";
             (AnomalyKind::WrongCount, hint)
         };
         let summary =

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use checker::ModelKind;
 use checker::history::Operation;
-use checker::report::{AnomalyKind, CheckResult, Evidence};
+use checker::report::{CheckResult, Evidence};
 use protocol::error_code::KEY_DOES_NOT_EXIST;
 use serde_json::json;
 
@@ -42,20 +42,6 @@ struct Write {
 
 impl Version for Entry {
     const MODEL: ModelKind = ModelKind::LwwRegister;
-
-    fn hint(kind: AnomalyKind, returned: &[&Self]) -> &'static str {
-        match (kind, returned) {
-            (AnomalyKind::Diverged, [first, second]) if first.ts == second.ts => {
-                "Break timestamp ties with a rule that is the same on every node, such as keeping \
-                 the greater value."
-            }
-            (AnomalyKind::Diverged, _) => {
-                "When merging, keep the entry with the higher timestamp. If nodes replicate to \
-                 each other, they must resend entries that may have been lost."
-            }
-            _ => "The entry with the highest timestamp must win on every node.",
-        }
-    }
 }
 
 impl ConvergenceCheck {

@@ -114,8 +114,7 @@ impl OverwriteChecker {
         let anomaly = find_earlier_winner(writes, &write).map(|earlier| {
             let summary = format!(
                 "Later write lost on key {key:?}: {}. The later write should have a higher \
-                 timestamp because no clock was skewed then. Stamp each write with the current \
-                 time.",
+                 timestamp because no clock was skewed then.",
                 describe_writes(earlier, &write),
             );
             lost_overwrite_anomaly(summary, op, &[earlier.op])
@@ -144,8 +143,7 @@ impl OverwriteChecker {
         }
 
         let summary = format!(
-            "Lost overwrite on key {key:?}: {}. A read then returned {value}, expected {}. \
-             Overwrite the stored value on every write, or use a higher-resolution clock.",
+            "Lost overwrite on key {key:?}: {}. A read then returned {value}, expected {}.",
             describe_writes(earlier, later),
             later.value,
         );

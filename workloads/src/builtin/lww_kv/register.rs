@@ -134,10 +134,11 @@ impl RegisterCheck {
             "showed that the node already had"
         };
 
-        let hint = match self.restarts.hint(node) {
-            Some(hint) => hint,
-            None => self.lost_entry_hint(kind, returned, is_merged),
+        let rule = match returned {
+            None => "Error 20 is only for a key that was never stored.",
+            Some(_) => "A node must keep the entry with the higher timestamp.",
         };
+        let hint = self.restarts.hint(node).unwrap_or(rule);
 
         let summary = format!(
             "{label} on key {:?}: kv_read on {node} returned {}, but op {} ({}) {evidence} {} \
@@ -152,32 +153,6 @@ impl RegisterCheck {
         let mut anomaly = Anomaly::new(kind, summary).with_op(op);
         anomaly.ops.push(bound.op);
         anomaly
-    }
-
-    /// Returns advice about a lost entry, which a merge had delivered if `is_merged` is set.
-    fn lost_entry_hint(
-        &self,
-        kind: AnomalyKind,
-        returned: Option<&Entry>,
-        is_merged: bool,
-    ) -> &'static str {
-        match returned {
-            None if is_merged => {
-                "The merged entry was not stored, or was removed. Apply every entry of a merge."
-            }
-            Some(_) if is_merged => {
-                "The merged entry was not stored, or an older one replaced it. For each key of a \
-                 merge, keep the entry with the higher timestamp."
-            }
-            None => "Return error 20 only for a key that was never stored.",
-            Some(_) if kind == AnomalyKind::BackwardsMerge => {
-                "A merge must keep the entry with the higher timestamp."
-            }
-            Some(_) => {
-                "Never replace an entry with an older one. A write needs a higher timestamp than \
-                 the entry it replaces, even if the clock jumps back."
-            }
-        }
     }
 
     fn check_failed_read(&mut self, op: &Operation, bound: Option<&LowerBound>) -> Option<Anomaly> {
@@ -204,8 +179,7 @@ fn ack_timestamp_anomaly(op: &Operation, observed: &Timestamp) -> Anomaly {
     let ts = response_entry(op).map(|entry| entry.ts.to_string());
     let summary = format!(
         "Wrong timestamp: {} acknowledged the write of {} to key {:?} with ts {}, but a read had \
-         already returned that value with ts {observed}. Read the clock once, then store and \
-         return that same timestamp.",
+         already returned that value with ts {observed}.",
         op.invocation.node,
         op.invocation.value,
         op_key(&op.invocation),
@@ -218,7 +192,7 @@ fn unexpected_value_anomaly(op: &Operation) -> Anomaly {
     let value = op.completion.value.get("value").unwrap_or(&Value::Null);
     let summary = format!(
         "Unexpected value: {} returned {value} for kv_read of key {:?}, expected error 20 (key \
-         does not exist). Check that the key is in the store before responding.",
+         does not exist).",
         op.invocation.node,
         op_key(&op.invocation),
     );

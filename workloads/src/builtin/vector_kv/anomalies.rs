@@ -10,20 +10,21 @@ use super::wire::{Sibling, WrittenClock, describe_outcome, describe_outcomes};
 use crate::builtin::op_fields::op_key;
 
 /// Describes how the clock of a put relates to the stored clocks, to explain the expected status.
-pub(super) fn describe_relation(stored: &[WrittenClock], clock: &VectorClock) -> String {
+/// Returns `None` if no clock is known to be stored.
+pub(super) fn describe_relation(stored: &[WrittenClock], clock: &VectorClock) -> Option<String> {
     if let Some(newer) = stored.iter().find(|old| old.clock.dominates(clock)) {
-        return format!("The stored clock {newer} dominates the new one.");
+        return Some(format!("The stored clock {newer} dominates the new one."));
     }
     if let Some(concurrent) = stored.iter().find(|old| old.clock.compare(clock).is_none()) {
-        return format!("The stored clock {concurrent} is concurrent with the new one.");
+        return Some(format!(
+            "The stored clock {concurrent} is concurrent with the new one."
+        ));
     }
 
-    match stored.first() {
-        Some(older) => {
-            format!("The new clock dominates every clock known to be stored, such as {older}.")
-        }
-        None => "No value was known to be stored for this key.".to_owned(),
-    }
+    let older = stored.first()?;
+    Some(format!(
+        "The new clock dominates every clock known to be stored, such as {older}."
+    ))
 }
 
 /// Returns the anomaly for a put whose status is not among the `possible` ones.
@@ -32,25 +33,23 @@ pub(super) fn wrong_status(
     sibling: &Sibling,
     actual: &MvResponse,
     possible: &BTreeSet<MvResponse>,
-    reason: &str,
+    reason: Option<String>,
 ) -> Anomaly {
-    let is_conflict = |response: &MvResponse| matches!(response, MvResponse::Conflict(_));
-    let is_count_wrong = is_conflict(actual) && possible.iter().all(is_conflict);
-    let advice = if is_count_wrong {
-        "`siblings` is the number of values that the key now has, including the new one."
-    } else {
-        "A put must be compared with every sibling. A clock dominates another if no entry is \
-         smaller and at least one is greater."
-    };
-
-    let summary = format!(
-        "Wrong status on key {:?}: {} returned {} for the put of {sibling}, expected {}. {reason} \
-         {advice}",
+    let mut summary = format!(
+        "Wrong status on key {:?}: {} returned {} for the put of {sibling}, expected {}.",
         op_key(&op.invocation),
         op.invocation.node,
         describe_outcome(actual),
         describe_outcomes(possible),
     );
+    if let Some(reason) = reason {
+        summary += &format!(" {reason}");
+    }
+
+    let is_conflict = |response: &MvResponse| matches!(response, MvResponse::Conflict(_));
+    if is_conflict(actual) && possible.iter().all(is_conflict) {
+        summary += " `siblings` is the number of values that the key now has, with the new one.";
+    }
     Anomaly::new(AnomalyKind::WrongStatus, summary).with_op(op)
 }
 

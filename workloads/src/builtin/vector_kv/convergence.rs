@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use checker::ModelKind;
 use checker::history::{Invocation, Operation};
 use checker::models::MvResponse;
-use checker::report::{AnomalyKind, CheckResult, Evidence};
+use checker::report::{CheckResult, Evidence};
 use serde_json::{Value, json};
 
 use super::keys::is_shared;
@@ -33,17 +33,6 @@ pub(super) struct ConvergenceCheck {
 
 impl Version for Sibling {
     const MODEL: ModelKind = ModelKind::MvRegister;
-
-    fn hint(kind: AnomalyKind, _: &[&Self]) -> &'static str {
-        match kind {
-            AnomalyKind::LostSibling => "Keep a value until another value's clock dominates it.",
-            AnomalyKind::DominatedSibling => "Remove each sibling that another one dominates.",
-            _ => {
-                "Resend values that may have been lost, and use the same merge rule for \
-                 replication and for puts."
-            }
-        }
-    }
 }
 
 /// Encodes a sibling by its clock, which identifies it. The `siblings` check verifies the value.

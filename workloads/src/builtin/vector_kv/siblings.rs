@@ -88,7 +88,7 @@ impl SiblingsCheck {
 
         if let Err(possible) = result {
             let reason = anomalies::describe_relation(&before.stored, &sibling.clock);
-            let anomaly = anomalies::wrong_status(op, sibling, &status, &possible, &reason);
+            let anomaly = anomalies::wrong_status(op, sibling, &status, &possible, reason);
             self.anomalies.push(anomaly);
         }
     }
