@@ -84,6 +84,8 @@ pub struct Policy {
     /// The IDs that the program has on the host, if not those of this process. They need
     /// [`Layers::can_change_user`].
     pub host_user: Option<HostIds>,
+    /// Whether the modes of files apply even if this process is root.
+    pub obeys_modes: bool,
     /// Whether extended attributes and the setuid and setgid bits are unavailable.
     pub has_plain_files: bool,
     /// Limit on the private writable memory of each process, in bytes (`RLIMIT_DATA`).

@@ -62,7 +62,10 @@ impl Sandbox {
             limits: Some(limits::ResourceLimits::new(policy, layers)),
             user: needs_user_namespace.then(UserNamespace::new),
             host_user: policy.host_user,
-            ignores_modes: policy.host_user.is_none() || layers.isolates_files(),
+            ignores_modes: match policy.host_user {
+                Some(_) => layers.isolates_files(),
+                None => !policy.obeys_modes,
+            },
             ruleset: ruleset::Ruleset::for_program(policy, layers).map_err(io::Error::other)?,
             filters: filter::build_filters(policy, layers).map_err(io::Error::other)?,
             tmp_entries: denies_tmp.then(|| policy.view.tmp_entries()),
@@ -295,6 +298,7 @@ impl Layers {
             has_network: false,
             has_shared_memory: false,
             is_traced: false,
+            obeys_modes: false,
             has_plain_files: false,
             is_unprivileged: false,
             host_user: self.can_change_user.then_some(HostIds {

@@ -26,6 +26,15 @@ fn files_and_sockets_behave_as_on_linux() {
 }
 
 #[test]
+fn modes_apply_even_if_root_runs_the_tests() {
+    require!(support::host::full_sandbox());
+    let env = require!(TestEnv::new());
+    env.write("kernel.py", KERNEL);
+
+    env.assert_succeeds(&format!("{TEST} -- python3 kernel.py Permissions"));
+}
+
+#[test]
 fn failure_without_a_pseudo_terminal_is_unknown() {
     require!(support::host::full_sandbox());
     let env = require!(TestEnv::new());

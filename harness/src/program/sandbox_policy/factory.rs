@@ -1,8 +1,9 @@
 //! Creates the sandbox of each node.
 
-use std::io;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::{fs, io};
 
 use nix::unistd::Pid;
 use sandbox::{Access, Policy, Sandbox, View};
@@ -161,6 +162,7 @@ impl SandboxFactory {
             is_traced: self.is_traced,
             is_unprivileged,
             host_user: self.settings.host_user().map(HostUser::ids),
+            obeys_modes: self.is_traced && self.tests_own_project(),
             has_plain_files: self.settings.trust().is_graded(),
             max_file_bytes: disk_limit_bytes(&self.settings),
             max_memory_bytes: if self.has_shadow_memory {
@@ -170,6 +172,16 @@ impl SandboxFactory {
             },
         };
         Sandbox::new(&policy, layers).map(Some)
+    }
+
+    /// Returns whether the program is the test command of a project that the current user owns. It
+    /// then needs no privilege, and tests of permissions expect none from the user that they see.
+    fn tests_own_project(&self) -> bool {
+        let is_own = |file: fs::Metadata| file.uid() == nix::unistd::geteuid().as_raw();
+        self.program.grants.iter().any(|grant| match grant {
+            Grant::Original(project) => project.metadata().is_ok_and(is_own),
+            _ => false,
+        })
     }
 
     /// If the program runs as another user, gives that user what it may write.

@@ -99,6 +99,7 @@ fn read_only_sandbox(shim: &Path, cwd: &Path, scratch: &Path) -> io::Result<Sand
         is_traced: false,
         is_unprivileged: false,
         host_user: None,
+        obeys_modes: false,
         has_plain_files: true,
         max_memory_bytes: u64::MAX,
         max_file_bytes: 0,

@@ -25,6 +25,7 @@ pub(crate) fn confine(world: &mut World, directory: &Path, layers: Layers) -> Sa
         has_shared_memory: false,
         is_traced: true,
         host_user: None,
+        obeys_modes: false,
         has_plain_files: false,
         is_unprivileged: true,
         max_memory_bytes: u64::MAX,
