@@ -13,9 +13,9 @@ fn files_and_sockets_behave_as_on_linux() {
     env.write("kernel.py", KERNEL);
 
     env.assert_prints(
-        &format!("{TEST} -- python3 kernel.py Files Writes Loopback Pipes Locks Watches"),
+        &format!("{TEST} -- python3 kernel.py Files Writes Loopback Pipes Locks Watches Children"),
         0,
-        "PASS: 15 tests passed ...",
+        "PASS: 16 tests passed ...",
     );
     env.assert_prints(
         &format!("{TEST} -- python3 kernel.py Urgent"),

@@ -42,7 +42,7 @@ pub fn capture_real_time(program: &Program, settings: &Settings) -> EnvironmentD
 
 /// Name and version of the virtual clock. Increase the version whenever the same seed and program
 /// would produce a different run.
-const VIRTUAL_CLOCK: &str = "vtime/12";
+const VIRTUAL_CLOCK: &str = "vtime/13";
 
 /// Captures the environment of a run in virtual time.
 #[must_use]

@@ -134,6 +134,11 @@ impl World {
             return;
         }
 
+        if std::mem::take(&mut thread.is_loading) {
+            self.postpone_syscall(id, self.now_ns);
+            return;
+        }
+
         let must_wait = self.must_await_loopback(id);
         self.thread_mut(id).has_awaited_loopback = must_wait;
         if must_wait {

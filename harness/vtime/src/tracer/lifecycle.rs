@@ -148,7 +148,12 @@ impl World {
         process_state.signal_actions.on_exec();
         process_state.posix_timers.clear();
         process_state.aio = AioState::default();
+
+        // On Linux, loading a program takes so long that the parent gets to its next steps first,
+        // such as installing signal handlers. Only exploration may reverse that order.
+        let is_loading = process_state.parent.is_some() && !self.is_exploring();
         let thread = self.thread_mut(id);
+        thread.is_loading = is_loading;
         thread.clear_child_tid = 0;
         thread.fixups = Fixups::default();
 

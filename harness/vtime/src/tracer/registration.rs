@@ -98,6 +98,7 @@ impl World {
             at_syscall_entry: false,
             pass_next_syscall: false,
             has_awaited_loopback: false,
+            is_loading: false,
             bytes_written: 0,
             deadline_ns: None,
             watched_fds: Vec::new(),

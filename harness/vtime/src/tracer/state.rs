@@ -62,6 +62,8 @@ pub(crate) struct Thread {
     pub(crate) pass_next_syscall: bool,
     /// Whether the thread is about to repeat a call that has waited for traffic within its host.
     pub(crate) has_awaited_loopback: bool,
+    /// Whether the thread has executed a new program, which starts once all other threads wait.
+    pub(crate) is_loading: bool,
     /// Bytes transferred so far, if the current system call is split into chunks.
     pub(crate) bytes_written: u64,
     /// Deadline of the current wait, in virtual time.
