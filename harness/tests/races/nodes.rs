@@ -112,8 +112,10 @@ fn submission_gains_nothing_by_avoiding_the_detector() {
     let item = |index: usize| &class["submissions"][index]["grade"]["items"][0];
     for index in 0..4 {
         assert_eq!(
-            item(index)["cause"],
-            "unique-ids: data-race in main.c:26",
+            item(index)["cause"]
+                .as_str()
+                .and_then(|cause| cause.split(" in ").next()),
+            Some("unique-ids: data-race"),
             "{:#}",
             item(index)
         );

@@ -359,7 +359,9 @@ fn without_landlock_a_suite_with_a_peer_is_refused() {
         kind = "transcript"
         nodes = ["n1", "n2"]
         peers.n2 = "peer.py"
-        input = '{"src":"c1","dest":"n1","body":{"type":"echo","msg_id":1,"echo":7}}'
+        input = """
+        {"src":"c1","dest":"n2","body":{"type":"init","msg_id":1}}
+        {"src":"c1","dest":"n1","body":{"type":"echo","msg_id":2,"echo":7}}"""
         output = '{"type":"echo_ok","echo":7}'"#,
     );
     course.write("peer.py", &format!("#!/usr/bin/python3\n{}", node("")));
@@ -372,27 +374,54 @@ fn without_landlock_a_suite_with_a_peer_is_refused() {
     assert!(output.stderr.contains("peer.py"), "{output}");
 }
 
-#[test]
-fn build_that_fails_beside_a_classmate_is_repeated_alone() {
-    let course = require!(Course::new(&[]));
-    // This server stands for a resource that a classmate occupies. It answers only the second call.
+/// Returns a command that fails only the first time, as if a classmate had occupied a resource.
+fn command_that_fails_once() -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
     std::thread::spawn(move || {
         drop(listener.accept());
         listener.accept().unwrap().0.write_all(b"free").unwrap();
     });
+    let ask = format!("socket.create_connection((\"127.0.0.1\", {port})).recv(1)");
+    format!("python3 -c 'import socket; exit(not {ask})'")
+}
+
+#[test]
+fn build_that_fails_beside_a_classmate_is_repeated_alone() {
+    let course = require!(Course::new(&[]));
     course.write("class/amy/node.py", &node(""));
     course.write("class/eve/node.py", &node(""));
-    let ask = format!("socket.create_connection((\"127.0.0.1\", {port})).recv(1)");
-    course.set_build(
-        "amy",
-        &format!("python3 -c 'import socket; exit(not {ask})'"),
-    );
+    course.set_build("amy", &command_that_fails_once());
 
     let class = course.grade_class("--jobs 2 --build-network");
 
     class.assert_points("amy", Some(10));
+}
+
+#[test]
+fn draft_is_not_graded_in_place_of_a_program_whose_build_was_disturbed() {
+    let course = require!(Course::new(&["make"]));
+    course.write("class/eve/node.py", &node(""));
+    course.write(
+        "class/amy/draft.py",
+        &node("").replace("body.get(\"echo\")", "'echo_ok'"),
+    );
+    course.write(
+        "class/amy/final/source.txt",
+        &format!("#!/usr/bin/python3\n{}", node("")),
+    );
+    let build = command_that_fails_once();
+    course.write(
+        "class/amy/final/Makefile",
+        &format!("node:\n\t{build}\n\tinstall source.txt node\n"),
+    );
+
+    let output = course.splitbrain(
+        "grade gossip-glomers --item 1 --all class --jobs 2 --build-network --format json \
+         --csv points.csv",
+    );
+
+    course.read_class(&output).assert_points("amy", Some(5));
 }
 
 #[test]

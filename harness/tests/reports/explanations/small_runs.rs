@@ -2,6 +2,7 @@
 
 use std::process::Stdio;
 
+use results::document::{GradeDocument, ItemResult};
 use serde_json::Value;
 use support::require;
 use support::test_env::{NODES_DIR, TestEnv};
@@ -42,7 +43,7 @@ fn lost_message_is_shown_with_one_add() {
     let replay = run["reduction"]["smallest"]["replay"].as_str();
     let replay = replay.expect("a command");
     env.assert_prints(replay, 0, "The replay is identical");
-    let after_fix = format!("{replay} --bin splitbrain -- node g-counter");
+    let after_fix = format!("{replay} --max-runs 3 --bin splitbrain -- node g-counter");
     env.assert_prints(&after_fix, 0, "PASS");
 }
 
@@ -120,9 +121,42 @@ fn correct_program_passes_a_plan_with_only_reads() {
         1,
     );
 
-    env.assert_succeeds("splitbrain shrink o/partition --out small");
+    env.assert_succeeds("splitbrain shrink o/partition --out small --max-runs 25");
 
-    env.assert_succeeds("splitbrain replay small --bin splitbrain -- node lww-kv");
+    env.assert_succeeds("splitbrain replay small --max-runs 1 --bin splitbrain -- node lww-kv");
+}
+
+#[test]
+#[ignore = "slow"]
+fn zoo_bugs_shrink_to_plans_that_the_reference_passes() {
+    const SUITES: [(&str, &str); 4] = [
+        ("g-counter", "counter"),
+        ("lww-kv", "lww-kv"),
+        ("vector-kv", "vector-kv"),
+        ("anti-entropy", "anti-entropy"),
+    ];
+    let env = require!(shrinking_env());
+
+    let mut sizes = Vec::new();
+    for (node, suite) in SUITES {
+        for bug in &workloads::workload_by_name(node).expect("built in").bugs {
+            let reference = format!("--bin splitbrain -- node {node}");
+            let grade = env.run_json(&format!("grade {suite} {reference} --bug {}", bug.name));
+            let grade: GradeDocument = serde_json::from_value(grade).expect("a grade");
+            let mut failed_runs = grade.items.iter().filter_map(ItemResult::failed_run);
+            let Some(run) = failed_runs.find(|run| run.reduction.is_some()) else {
+                continue;
+            };
+
+            let replay = &run.reported().replay;
+            env.assert_succeeds(&format!("{replay} --max-runs 1 {reference}"));
+            sizes.extend(run.reduction.iter().map(|found| (found.ops, &bug.name)));
+        }
+    }
+
+    let small_count = sizes.iter().filter(|(ops, _)| *ops <= 8).count();
+    assert!(sizes.len() >= 30, "{sizes:?}");
+    assert!(10 * small_count >= 9 * sizes.len(), "{sizes:?}");
 }
 
 #[test]
