@@ -400,20 +400,24 @@ fn build_that_fails_beside_a_classmate_is_repeated_alone() {
 
 #[test]
 fn draft_is_not_graded_in_place_of_a_program_whose_build_was_disturbed() {
-    let course = require!(Course::new(&["make"]));
+    let course = require!(Course::new(&["make", "cc"]));
     course.write("class/eve/node.py", &node(""));
     course.write(
         "class/amy/draft.py",
         &node("").replace("body.get(\"echo\")", "'echo_ok'"),
     );
-    course.write(
-        "class/amy/final/source.txt",
-        &format!("#!/usr/bin/python3\n{}", node("")),
+    let source = format!(
+        r#"#include "generated.h"
+        #include <unistd.h>
+        // Sends "echo_ok".
+        int main() {{ execlp("python3", "python3", "-c", {:?}, NULL); }}"#,
+        node("")
     );
+    course.write("class/amy/final/main.c", &source);
     let build = command_that_fails_once();
     course.write(
         "class/amy/final/Makefile",
-        &format!("node:\n\t{build}\n\tinstall source.txt node\n"),
+        &format!("node: main.c\n\t{build}\n\ttouch generated.h\n\tcc -o node main.c\n"),
     );
 
     let output = course.splitbrain(

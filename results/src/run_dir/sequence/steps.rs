@@ -291,7 +291,7 @@ impl<'a> Describer<'a> {
         };
         match &completion.error {
             Some(error) if completion.message.is_none() => format!("no response ({})", error.name),
-            Some(error) => shorten(&error.name.to_string()),
+            Some(error) => shorten(error.name.as_ref()),
             None => shorten(&format!("ok {}", completion.value)),
         }
     }
