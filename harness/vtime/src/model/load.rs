@@ -15,6 +15,8 @@ use crate::command::TimeNs;
 pub(crate) const WAKEUP_NS: TimeNs = 4_000;
 /// The price of sending something over TCP within a host.
 pub(crate) const LOOPBACK_NS: TimeNs = 20_000;
+/// The price of creating a process.
+pub(crate) const FORK_NS: TimeNs = 500_000;
 
 /// The capacity of the bucket.
 const MAX_FREE_NS: TimeNs = 10_000_000;

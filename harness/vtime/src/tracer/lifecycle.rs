@@ -11,6 +11,7 @@ use crate::image::page::PageState;
 use crate::memory::TraceeMemory;
 use crate::model::aio::AioState;
 use crate::model::futex::FutexKey;
+use crate::model::load::FORK_NS;
 use crate::model::signals::SignalAction;
 use crate::sys::trace::{Stop, Tid};
 use crate::sys::watchdog::thread_stat;
@@ -45,6 +46,7 @@ impl World {
             if flags & CLONE_VM != 0 && !is_vfork {
                 self.tasks.process_mut(parent_process).sites.is_shared = true;
             }
+            self.charge_load(parent, FORK_NS);
             let node = self.node_index(parent);
             self.add_process(node, child, Some(parent_process))
         };

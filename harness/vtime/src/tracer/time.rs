@@ -143,7 +143,7 @@ impl World {
 
     /// Charges a busy process for work with this price, and for its allocations. Call this only at
     /// stops that are the same in every run. Returns the cost.
-    fn charge_load(&mut self, id: ThreadId, price_ns: TimeNs) -> TimeNs {
+    pub(super) fn charge_load(&mut self, id: ThreadId, price_ns: TimeNs) -> TimeNs {
         let total_ns = price_ns + go_runtime::sample_allocations(self, id);
         let cost_ns = self.thread_process_mut(id).load.charge(total_ns);
         self.charge_time(id, cost_ns);
