@@ -105,18 +105,25 @@ fn first_file_is_the_entry_point() {
             ("Cargo.toml", ""),
         ],
         &[("broken.go", "package main")],
-        &[("main.py", READS), ("demo/a.py", READS)],
-        &[
-            ("counter/a.py", READS),
-            ("counter/README.md", ""),
-            ("b.py", READS),
-        ],
     ];
 
     for files in projects {
         let (first_name, _) = files[0];
         assert_eq!(detect(files).as_deref(), Ok(first_name), "{files:?}");
     }
+}
+
+#[test]
+fn demo_is_passed_over_but_a_folder_with_a_readme_is_not() {
+    let with_demo = [("main.py", READS), ("demo/a.py", READS)];
+    assert_eq!(detect(&with_demo).as_deref(), Ok("main.py"));
+
+    let with_readme = [
+        ("counter/a.py", READS),
+        ("counter/README.md", ""),
+        ("b.py", READS),
+    ];
+    assert_eq!(detect(&with_readme).as_deref(), Ok("counter/a.py"));
 }
 
 #[test]
