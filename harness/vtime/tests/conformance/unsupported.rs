@@ -44,19 +44,19 @@ fn fifo_without_writer_does_not_hang() {
 
 #[test]
 fn unmodeled_blocking_call_is_reported() {
-    let output = require!(run_scenario("splice"));
+    let output = require!(run_scenario("tee"));
     assert_eq!(output.stdout(0), "");
     assert!(output.is_nondeterministic);
     insta::assert_snapshot!(
         output.diagnostics.join("\n"),
-        @"blocked in splice(pipe), which virtual time does not simulate"
+        @"blocked in tee(pipe), which virtual time does not simulate"
     );
 }
 
 #[test]
 fn retry_backoff_restarts_for_each_blocked_call() {
     let output = require!(run_scenario("backoff"));
-    assert_eq!(output.stdout(0), "splice: 1, 2 ms\n".repeat(3));
+    assert_eq!(output.stdout(0), "tee: 1, 2 ms\n".repeat(3));
 }
 
 #[test]

@@ -1,8 +1,9 @@
-//! Keeps the capacity of pipes independent of the host.
+//! Keeps the capacity of pipes independent of the host, and waits for the source of a `splice`.
 //!
 //! All pipes of a user share one quota. Beyond it, Linux creates small pipes and refuses to enlarge
 //! them, so a correct program could block forever. See "Pipe capacity" in pipe(7).
 
+use super::fd_probe::FdProbe;
 use super::{Syscall, SyscallAction, fail_with, fd_probe};
 use crate::failure::HostFault;
 use crate::sys::fd::MAX_PIPE_BYTES;
@@ -19,6 +20,16 @@ pub(super) fn create(world: &mut World, call: &Syscall) -> SyscallAction {
         check_capacity(world, call, reader.cast_signed());
     }
     SyscallAction::Return(result)
+}
+
+/// Handles a blocking `splice`, with which Rust's `io::copy` reads a pipe. A full destination still
+/// blocks it in the kernel.
+pub(super) fn splice(world: &mut World, call: &Syscall) -> SyscallAction {
+    let source = FdProbe::new(world, call, call.int_arg(0));
+    if source.poll(world, call, libc::POLLIN) == 0 && !source.is_nonblocking(world, call) {
+        return source.block(world, call, libc::POLLIN);
+    }
+    SyscallAction::PassThrough
 }
 
 /// Handles `F_SETPIPE_SZ`.

@@ -19,10 +19,10 @@ static void lock(void) {
     wait(NULL);
 }
 
-static void splice_nothing(void) {
+static void tee_nothing(void) {
     int from[2], to[2];
     MUST(pipe(from) == 0 && pipe(to) == 0);
-    splice(from[0], NULL, to[1], NULL, 1, 0);
+    tee(from[0], to[1], 1, 0);
 }
 
 static void *write_soon(void *fd) {
@@ -31,13 +31,14 @@ static void *write_soon(void *fd) {
     return NULL;
 }
 
-static void splice_repeatedly(void) {
+static void tee_repeatedly(void) {
     int from[2], to[2];
     MUST(pipe(from) == 0 && pipe(to) == 0);
     for (int i = 0; i < 3; i++) {
         pthread_t writer;
         pthread_create(&writer, NULL, write_soon, &from[1]);
-        TOOK("splice", splice(from[0], NULL, to[1], NULL, 1, 0));
+        TOOK("tee", tee(from[0], to[1], 1, 0));
+        MUST(read(from[0], &(char){0}, 1) == 1);
         sleep_ms(1);
     }
 }
@@ -80,8 +81,8 @@ int main(int count, char **words) {
     switch (words[1][0]) {
     case 'l': lock(); break;
     case 'n': named_pipe(); break;
-    case 's': splice_nothing(); break;
-    case 'b': splice_repeatedly(); break;
+    case 't': tee_nothing(); break;
+    case 'b': tee_repeatedly(); break;
     case 'c': compute(); break;
     case 'p': priority(); break;
     case 'k': file(words[2], 1); break;

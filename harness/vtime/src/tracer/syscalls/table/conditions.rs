@@ -11,6 +11,10 @@ pub(super) const IS_LARGE: Condition = AtLeast(2, 4096);
 pub(super) const IS_UNUSUAL_SEND: Condition =
     Any(&[IS_LARGE, Not(&Equals(5, 0)), HasFlag(3, libc::MSG_OOB)]);
 
+/// A `splice` without `SPLICE_F_NONBLOCK`.
+pub(super) const IS_BLOCKING_SPLICE: Condition =
+    Not(&HasFlag(5, libc::SPLICE_F_NONBLOCK.cast_signed()));
+
 /// A write to stderr, or to the stdout of a host.
 pub(super) const IS_LOG: Condition = Any(&[
     Equals(0, libc::STDERR_FILENO),

@@ -303,7 +303,10 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
     Row::allow(libc::SYS_pwritev2)
         .on_disk(Write(WriteCall::Pwritev2))
         .switch_point(),
-    Row::allow(libc::SYS_splice)
+    Row::trap(libc::SYS_splice, pipes::splice)
+        .only_if(IS_BLOCKING_SPLICE)
+        .waits(Wait::Readable)
+        .restartable()
         .on_disk(Write(WriteCall::Splice))
         .switch_point(),
     Row::allow(libc::SYS_copy_file_range)
