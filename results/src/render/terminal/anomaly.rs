@@ -112,6 +112,10 @@ fn render_title(check: &CheckResult, anomaly: &Anomaly, style: Style) -> String 
         [] => String::new(),
         nodes => format!(" on {}", nodes.join(", ")),
     };
+    // The name of a scenario's check is a sentence, which would read as a success.
+    if check.name.contains(' ') {
+        return format!("Not met: \"{}\" ({kind}{nodes})\n", check.name);
+    }
     format!("{}: {kind}{nodes}\n", check.name)
 }
 

@@ -127,8 +127,7 @@ pub(super) fn dominated_sibling(
     clock: &VectorClock,
 ) -> Anomaly {
     let summary = format!(
-        "Dominated sibling: {} {sibling}, but clock {:?}{} dominates it. When you store a value, \
-         remove the siblings that its clock dominates.",
+        "Dominated sibling: {} {sibling}, but clock {:?}{} dominates it.",
         describe_get(op),
         clock.0,
         writer.map_or(String::new(), |writer| format!(" (op {})", writer + 1)),
