@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{CStr, CString};
 use std::io;
+use std::os::fd::AsFd;
 use std::path::Path;
 
 use libc::{MS_BIND, MS_NODEV, MS_NOSUID, MS_PRIVATE, MS_REC};
@@ -22,6 +23,8 @@ enum MountStep {
     CreateFile,
     Symlink(CString),
     Bind(CString),
+    /// Binds a directory, unless a program has just replaced a part of its path with a link.
+    BindWritable(CString),
     /// Makes a directory a mount point, so that it cannot be renamed.
     Pin,
     /// Mounts a file system with the given type and options.
@@ -123,7 +126,7 @@ impl MountPlan {
                     steps.push(MountStep::Bind(path_to_cstring(path)));
                     steps.push(MountStep::SetReadOnly { recursive: true });
                 }
-                Access::Write => steps.push(MountStep::Bind(path_to_cstring(path))),
+                Access::Write => steps.push(MountStep::BindWritable(path_to_cstring(path))),
                 Access::Private => steps.push(MountStep::Mount(c"tmpfs", PRIVATE_TMPFS_OPTIONS)),
                 Access::Hidden if lookup::is_dir(path) => {
                     steps.push(MountStep::Mount(c"tmpfs", EMPTY_TMPFS_OPTIONS));
@@ -184,6 +187,11 @@ impl MountStep {
             Self::CreateFile => sys::mknod(path, libc::S_IFREG),
             Self::Symlink(target) => sys::symlink(target, path),
             Self::Bind(source) => sys::mount(Some(source), path, None, MS_BIND | MS_REC, None),
+            Self::BindWritable(source) => {
+                // Unlike its path, the working directory cannot be exchanged.
+                sys::fchdir(sys::open_dir_without_links(source)?.as_fd())?;
+                sys::mount(Some(c"."), path, None, MS_BIND | MS_REC, None)
+            }
             Self::Pin => sys::mount(Some(path), path, None, MS_BIND, None),
             Self::Mount(kind, options) => sys::mount(
                 Some(kind),

@@ -82,10 +82,8 @@ impl Ruleset {
             .handle_access(handled)?
             .scope(Scope::from_all(MAX_ABI))?
             .create()?
-            .add_rules(path_beneath_rules(
-                paths_with(Access::Write).chain(paths_with(Access::Device)),
-                handled,
-            ))?;
+            .add_rules(writable_rules(paths_with(Access::Write), handled))?
+            .add_rules(path_beneath_rules(paths_with(Access::Device), handled))?;
         if !layers.namespaces {
             let hidden: Vec<&Path> = paths_with(Access::Hidden)
                 .chain(paths_with(Access::Private))
@@ -151,6 +149,18 @@ fn path_beneath_rules(
         let is_dir = lookup::ok(path, file.metadata())?.is_dir();
         let access = if is_dir { dir_access } else { file_access };
         Some(Ok(PathBeneath::new(file, access)))
+    })
+}
+
+/// Returns a rule for each of the canonical `dirs`, unless a program has just replaced a part of
+/// its path with a link.
+fn writable_rules<'a>(
+    dirs: impl Iterator<Item = &'a Path>,
+    access: BitFlags<AccessFs>,
+) -> impl Iterator<Item = Result<PathBeneath<OwnedFd>, RulesetError>> {
+    dirs.filter_map(move |path| {
+        let dir = lookup::ok(path, sys::open_dir_without_links(&path_to_cstring(path)))?;
+        Some(Ok(PathBeneath::new(dir, access)))
     })
 }
 

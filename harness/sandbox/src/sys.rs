@@ -211,6 +211,25 @@ pub(crate) fn chdir(path: &CStr) -> io::Result<()> {
     unsafe { syscall!(SYS_chdir, path.as_ptr()) }.map(drop)
 }
 
+/// Changes the working directory to an open one.
+pub(crate) fn fchdir(dir: BorrowedFd<'_>) -> io::Result<()> {
+    // SAFETY: the call takes no pointers.
+    unsafe { syscall!(SYS_fchdir, dir.as_raw_fd()) }.map(drop)
+}
+
+/// Opens a directory with `O_PATH`. Fails with `ELOOP` if any part of `path` is a link.
+pub(crate) fn open_dir_without_links(path: &CStr) -> io::Result<OwnedFd> {
+    let flags = libc::O_PATH | libc::O_DIRECTORY | libc::O_CLOEXEC;
+    // The `flags`, `mode` and `resolve` of `struct open_how`.
+    let how = [flags as u64, 0, libc::RESOLVE_NO_SYMLINKS];
+    let size = size_of_val(&how);
+    // SAFETY: `path` is a C string, `how` has this size, and the new descriptor has no other owner.
+    unsafe {
+        syscall!(SYS_openat2, AT_FDCWD, path.as_ptr(), how.as_ptr(), size)
+            .map(|fd| OwnedFd::from_raw_fd(fd))
+    }
+}
+
 /// Creates a directory.
 pub(crate) fn mkdir(path: &CStr, mode: libc::mode_t) -> io::Result<()> {
     // SAFETY: `path` is a C string.

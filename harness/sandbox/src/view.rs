@@ -45,7 +45,7 @@ pub enum Access {
     Hidden,
     /// Read and execute.
     Read,
-    /// Full access.
+    /// Full access to a directory.
     Write,
     /// Read and write access to a device file, without permission to change its mode.
     Device,
@@ -130,6 +130,18 @@ impl View {
         };
         if let Some(real_path) = real_path {
             self.access_by_path.insert(real_path, access);
+        }
+    }
+
+    /// Makes the absolute `path` writable, unless it resolves to a place outside of `top`. It is
+    /// resolved only once, because a running program may exchange it with a link.
+    pub fn set_writable_within(&mut self, path: &Path, top: &Path) {
+        if let Some(top) = lookup::canonicalize(top)
+            && let Some(real_path) = self.resolve(path, MAX_SYMLINKS)
+            && real_path.starts_with(top)
+            && lookup::exists(&real_path)
+        {
+            self.access_by_path.insert(real_path, Access::Write);
         }
     }
 

@@ -139,8 +139,17 @@ impl SandboxFactory {
             return Err(io::Error::other(StartError::DirectoryOutside));
         }
 
-        view.set_access(Access::Write, [node_dir, &directory]);
-        view.set_access(Access::Write, self.program.writable_sources());
+        view.set_access(Access::Write, [node_dir]);
+        for path in dir
+            .as_deref()
+            .into_iter()
+            .chain(self.program.writable_sources())
+        {
+            match folder {
+                Some(folder) => view.set_writable_within(path, folder),
+                None => view.set_access(Access::Write, [path]),
+            }
+        }
         if let Some(private_dir) = &self.program.private_dir {
             view.set_access(Access::Write, [private_dir]);
             for dir in self.program.provided_dirs() {
