@@ -189,8 +189,9 @@ pub(super) fn add_program(view: &mut View, program: &Program, settings: &Setting
     }
     if program.is_test_command
         && let Some(copy) = &program.folder
+        && !lookup::is_symlink(copy.join(".git"))
     {
-        // The repository in a copy has no credentials.
+        // The repository in a copy has no credentials. A build may have left a link in its place.
         view.reveal_below(&copy.join(".git"));
     }
 }
