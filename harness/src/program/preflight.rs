@@ -12,7 +12,7 @@ use workloads::event::StartError;
 
 use super::executable::{is_executable_format, suggest_shebang};
 use super::file_head::{HEAD_BYTES, read_head};
-use super::sandbox_policy::{file_modes, is_in_search_path};
+use super::sandbox_policy::{file_modes, is_in_search_path, may_inspect};
 use super::shims::is_broken_shim;
 use super::{Program, Shebang, is_executable_file};
 use crate::os::dir_entries;
@@ -29,6 +29,14 @@ impl Program {
         }
 
         check_tool(&file, settings)?;
+        let is_in_project = self
+            .folder
+            .as_ref()
+            .is_some_and(|dir| file.starts_with(dir));
+        if is_in_project && !may_inspect(&file, self, settings) {
+            let reason = "it leads out of the submission".to_owned();
+            return Err(StartError::Other { file, reason });
+        }
         match fs::metadata(&file) {
             Err(error) => Err(diagnose_metadata_error(file, &error)),
             Ok(metadata) if metadata.is_dir() => Err(StartError::IsDirectory { file }),

@@ -8,6 +8,7 @@ use nix::unistd::{AccessFlags, access};
 use results::untrusted::UntrustedDir;
 use sandbox::{Access, TMP_DIRS, View, lookup};
 
+use super::Trust;
 use super::env_vars::{python_user_base, runtime_dirs};
 use super::work_root::{shared_work_root, work_root};
 use super::{grading, python};
@@ -318,6 +319,35 @@ pub(crate) fn is_shared(dir: &Path) -> bool {
 /// Returns the canonical form of `path`, or `path` itself if it has none.
 pub(super) fn real_path(path: &Path) -> PathBuf {
     lookup::canonicalize(path).unwrap_or_else(|| path.to_owned())
+}
+
+/// Returns the canonical form of the longest part of `path` that exists, followed by the rest.
+pub(super) fn future_path(path: &Path) -> PathBuf {
+    let resolve = |part: &Path| {
+        let rest = path.strip_prefix(part).ok()?;
+        let mut real = lookup::canonicalize(part)?;
+        real.extend(rest);
+        Some(real)
+    };
+    let resolved = path.ancestors().find_map(resolve);
+    resolved.unwrap_or_else(|| path.to_owned())
+}
+
+/// Returns whether the harness may tell anything about the file at `path`, which `program` names.
+/// The links and the shebang of a submission can lead to the teacher's files.
+pub(crate) fn may_inspect(path: &Path, program: &Program, settings: &Settings) -> bool {
+    if settings.trust() != Trust::Submission || settings.layers.is_none() {
+        return true;
+    }
+
+    let mut view = base_view(settings).clone();
+    add_program(&mut view, program, settings);
+    view.set_access(Access::Read, program.writable_sources());
+    view.set_access(Access::Read, &settings.flags.sandbox_read);
+    matches!(
+        view.access(&future_path(path)),
+        Access::Read | Access::Write
+    )
 }
 
 /// Returns whether `path` stays beneath `dir` while its symbolic links are resolved. That includes

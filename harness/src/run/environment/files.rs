@@ -16,6 +16,7 @@ use crate::driver::RunSpec;
 use crate::prepare::scenario::TESTS_DIR;
 use crate::prepare::{OUTPUT_DIR, compiled_sources};
 use crate::program::fingerprint::{ReadBudget, binary_hash, hash_file, shell_words};
+use crate::program::sandbox_policy::may_inspect;
 use crate::program::sandbox_policy::{SandboxFactory, is_installed, submission_root};
 use crate::program::settings::ProjectFact;
 use crate::program::{Program, Settings, program_argv, shebang_interpreters};
@@ -40,14 +41,19 @@ const FINGERPRINT_DIGITS: usize = 12;
 /// Lists and hashes the executable, its interpreters, and any arguments that name files. Build
 /// output is left out, because it contains the path at which it was built.
 pub(super) fn program_files(program: &Program, settings: &Settings) -> Vec<ProgramFile> {
+    let is_visible = |path: &Path| may_inspect(path, program, settings);
     let mut files = Vec::new();
     if program.has_bin() {
+        if !is_visible(&program.bin) {
+            return files;
+        }
         files.push(describe_file(FileRole::Program, &program.bin, settings));
     }
 
     let mut script = program.bin.clone();
     for _ in 0..MAX_INTERPRETERS {
-        let interpreters = shebang_interpreters(&script, settings);
+        let mut interpreters = shebang_interpreters(&script, settings);
+        interpreters.retain(|path| is_visible(path));
         for path in &interpreters {
             files.push(describe_file(FileRole::Interpreter, path, settings));
         }
@@ -59,7 +65,7 @@ pub(super) fn program_files(program: &Program, settings: &Settings) -> Vec<Progr
 
     for argument in program.all_args() {
         let path = Path::new(&argument);
-        if path.is_absolute() && path.is_file() {
+        if path.is_absolute() && path.is_file() && is_visible(path) {
             files.push(describe_file(FileRole::Argument, path, settings));
         }
     }
