@@ -27,26 +27,33 @@ pub(crate) fn suite_access(
         ..Program::new("", args)
     };
     let mut programs = Vec::new();
-    let mut peers = Vec::new();
+    let mut item_files = Vec::new();
     for request in request.with_nested() {
         programs.extend(for_each_item(request, &without_bin, settings));
         for item in &request.suite.items {
             match &item.kind {
-                ItemKind::Transcript(case) => peers.extend(case.peers.values().map(PathBuf::from)),
+                ItemKind::Transcript(case) => {
+                    for peer in case.peers.values() {
+                        item_files.push(peer.into());
+                        programs.push(Program::new(peer, &[]));
+                    }
+                }
                 ItemKind::Run(run) => {
                     if let Ok(scenario) = workloads::resolve_scenario(&run.options) {
-                        programs.extend(named_programs(scenario, settings));
+                        let named = named_programs(scenario, settings);
+                        let grants = named.iter().flat_map(|program| &program.grants);
+                        item_files.extend(grants.map(|grant| grant.path().to_owned()));
+                        programs.extend(named);
                     }
                 }
                 ItemKind::Suite(_) => {}
             }
         }
     }
-    programs.extend(peers.iter().map(|peer| Program::new(peer, &[])));
     programs.dedup();
     WorkerAccess {
         programs,
-        peers,
+        item_files,
         ..WorkerAccess::default()
     }
 }

@@ -15,9 +15,8 @@ pub(super) fn isolate_submissions<S, P>(
         return Ok(());
     };
     let mut settings = executor.settings.with_trust(first.trust)?;
-    if let Some(peer) = tasks.iter().flat_map(|task| &task.access.peers).next() {
-        file_modes::refuse_peer(peer, &settings)?;
-    }
+    let item_files = tasks.iter().flat_map(|task| &task.access.item_files);
+    file_modes::refuse_open_files(item_files, &settings)?;
 
     let store = WorkerAccess {
         hidden: vec![DEFAULT_STORE_DIR.into()],

@@ -13,7 +13,7 @@ use results::quote::{escape_and_truncate_end, shell_quote};
 use sandbox::{Access, View, lookup};
 use workloads::event::StartError;
 
-use super::files::{add_program, base_view, is_shared, real_path};
+use super::files::{add_program, base_view, future_path, is_shared, real_path};
 use super::isolation::{IsolationError, accept_with_consent};
 use super::{WorkerAccess, cache_dir, host_user};
 use crate::os::dir_entries;
@@ -53,7 +53,9 @@ pub(crate) fn find_private_paths(workers: &[&WorkerAccess], settings: &Settings)
     for file in &suite_files {
         private.extend(real_path(file).parent().map(Path::to_owned));
     }
-    let mut roots = Vec::from_iter(private.iter().filter_map(lookup::canonicalize));
+    // A report may not exist yet, but must be closed for a replay.
+    let absolute = private.iter().flat_map(std::path::absolute);
+    let mut roots = Vec::from_iter(absolute.map(|path| future_path(&path)));
     roots.retain(|root| !is_shared(root));
     roots.sort();
 
@@ -123,16 +125,30 @@ pub(crate) fn refuse_unknown_course(settings: &Settings) -> Result<(), Isolation
     accept_with_consent(refusal, settings)
 }
 
-/// Refuses to run a submission beside the teacher's `peer`, whose files it could read, unless the
-/// user has accepted a partial sandbox.
-pub(crate) fn refuse_peer(peer: &Path, settings: &Settings) -> Result<(), IsolationError> {
+/// Refuses if an item needs one of the teacher's `files` in place, where submissions could read it
+/// at any time, unless the user has accepted that.
+pub(crate) fn refuse_open_files<'a>(
+    files: impl Iterator<Item = &'a PathBuf>,
+    settings: &Settings,
+) -> Result<(), IsolationError> {
     if !apply(settings) {
         return Ok(());
     }
 
+    let mut public = base_view(settings).clone();
+    public.set_access(Access::Read, &settings.flags.sandbox_read);
+    let mut existing = files.filter_map(lookup::canonicalize);
+    let Some(file) = existing.find(|file| !public.shows(file)) else {
+        return Ok(());
+    };
+
+    let file = shell_quote(&file.to_string_lossy());
     let refusal = IsolationError::Refused {
-        risk: format!("reading the peer {} and its directory", peer.display()),
-        remedy: "Grade on a machine with namespaces, or with Landlock (Linux 6.2).".to_owned(),
+        risk: format!("reading {file} outside of the item that names it"),
+        remedy: format!(
+            "If it is no secret, pass --sandbox-read {file}. Otherwise grade on a machine with \
+             namespaces or Landlock."
+        ),
     };
     accept_with_consent(refusal, settings)
 }

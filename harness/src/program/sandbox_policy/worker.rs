@@ -19,8 +19,8 @@ use crate::program::{Program, Settings};
 pub(crate) struct WorkerAccess {
     /// Programs with absolute paths. The worker can read all that they can.
     pub(crate) programs: Vec<Program>,
-    /// Those of the programs that run beside a submission, in a transcript.
-    pub(crate) peers: Vec<PathBuf>,
+    /// The teacher's files that items use in place: peers, and the paths in a scenario's commands.
+    pub(crate) item_files: Vec<PathBuf>,
     /// Files and directories that the worker copies or runs.
     pub(crate) readable: Vec<PathBuf>,
     /// The absolute paths of a student's files in a class. A symbolic link grants nothing.
