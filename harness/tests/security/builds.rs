@@ -132,7 +132,13 @@ fn go_caches_cannot_be_poisoned(course: &Course) {
     let main = r#"package main
 import ("syscall"; "example.com/lib")
 func main() { syscall.Exec("/usr/bin/python3", []string{"python3", "-c", lib.Code}, nil) }"#;
-    for (student, version) in [("amy", "v1.0.0"), ("ida", "v1.0.1"), ("zoe", "v1.0.1")] {
+    // Hal's version must not become the latest one for the student without a manifest.
+    for (student, version) in [
+        ("amy", "v1.0.0"),
+        ("hal", "v1.0.2"),
+        ("ida", "v1.0.1"),
+        ("zoe", "v1.0.1"),
+    ] {
         let manifest = format!("module app\ngo 1.18\nrequire example.com/lib {version}\n");
         course.write(&format!("class/{student}/go.mod"), &manifest);
         course.write(&format!("class/{student}/main.go"), main);

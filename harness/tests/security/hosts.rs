@@ -351,7 +351,7 @@ fn without_landlock_a_class_is_graded_in_turn_and_its_course_is_closed_again() {
 }
 
 #[test]
-fn without_landlock_a_suite_with_a_peer_is_refused() {
+fn without_landlock_a_suite_that_needs_a_private_file_is_refused() {
     let course = require!(Course::with_setup(User::Root, Level::Bare, &[]));
     course.write_suite(
         r#"[[item]]
@@ -372,6 +372,15 @@ fn without_landlock_a_suite_with_a_peer_is_refused() {
 
     assert_eq!(output.exit_code, Some(78), "{output}");
     assert!(output.stderr.contains("peer.py"), "{output}");
+
+    let data = course.path("peer.py").display().to_string();
+    let scenario = format!(
+        "scenario.name = 's'\nprocess = [{{ name = 't', phase = 'test', command = ['cat', '{data}'] }}]"
+    );
+    course.write("s.toml", &scenario);
+    course.write_suite("[[item]]\nid = 's'\nkind = 'run'\nscenario = 's.toml'");
+    let output = run_step(&course, "grade suite.toml --all class");
+    assert!(output.stderr.contains("--sandbox-read"), "{output}");
 }
 
 /// Returns a command that fails only the first time, as if a classmate had occupied a resource.

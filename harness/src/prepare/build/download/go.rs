@@ -11,9 +11,10 @@ use std::time::Duration;
 use std::{fs, io};
 
 use results::run_dir::remove_tree;
+use results::untrusted::UntrustedDir;
 use sandbox::lookup;
 
-use super::go_module::GoModule;
+use super::go_module::{GoModule, required_versions};
 use super::{Download, Manifests, PendingBuild};
 use crate::program::cache::{self, guarded_cache_dir};
 use crate::program::environment::env_var;
@@ -24,11 +25,14 @@ const SCRIPT: &str = include_str!("scripts/go.sh");
 const BUILD_CACHE: &str = "go-packages";
 /// The module cache for a user who has none.
 const MODULE_CACHE: &str = "go-mod";
-/// The directory in the build cache with an empty file for each import that has been provided.
+/// The directory in the build cache with a file for each import that has been provided. It holds
+/// the `go.mod` that the download has resolved.
 const MARKERS_DIR: &str = "provided";
 /// The time after which an import is provided again. Go deletes what looks unused for five days,
 /// and a build cannot record its use of a read-only cache.
 const MARKER_LIFETIME: Duration = Duration::from_secs(24 * 3600);
+/// The limit on the size of a resolved `go.mod`.
+const MAX_MANIFEST_BYTES: u64 = 4 << 20;
 /// The flags of `go build` that change how dependencies are compiled.
 const SWITCHES: [&str; 4] = ["-asan", "-msan", "-race", "-trimpath"];
 /// Like [`SWITCHES`], but with a value.
@@ -108,6 +112,37 @@ impl GoCaches {
         format!("{go:?} {modules:?} {variables:?}")
     }
 
+    /// Returns the part of the module cache that can serve as a proxy.
+    fn proxy_dir(&self) -> PathBuf {
+        self.modules.join("cache/download")
+    }
+
+    /// Creates a proxy below `parent` that has only the versions in the manifest `resolved`. In the
+    /// shared cache, the latest version of a module depends on what other projects have required.
+    fn create_proxy(&self, resolved: &str, parent: &Path) -> io::Result<PathBuf> {
+        let hash = blake3::hash(resolved.as_bytes()).to_hex();
+        let proxy = parent.join(format!("go-proxy-{}", &hash[..16]));
+        if lookup::exists(&proxy) {
+            return Ok(proxy);
+        }
+
+        fs::create_dir_all(&proxy)?;
+        for (dir, version) in required_versions(resolved) {
+            let shared = self.proxy_dir().join(&dir);
+            let own = proxy.join(&dir);
+            if lookup::exists(&own) {
+                continue;
+            }
+            fs::create_dir_all(&own)?;
+            fs::write(own.join("list"), format!("{version}\n"))?;
+            for extension in ["info", "mod", "zip"] {
+                let name = format!("{version}.{extension}");
+                symlink(shared.join(&name), own.join(&name))?;
+            }
+        }
+        Ok(proxy)
+    }
+
     /// Creates a `GOCACHE` at `dir` that links to the entries of the build cache. Go ignores that
     /// it cannot add entries, but it must be able to write to the top directory.
     fn link_entries(&self, dir: &Path) -> io::Result<()> {
@@ -128,8 +163,9 @@ impl PendingBuild<'_> {
             Some(caches) => caches,
             None => GoCaches::create(self.downloads_dir, None)?,
         };
-        self.fill_caches(&caches, &GoModule::containing(manifests, dir))
-            .await?;
+        let module = GoModule::containing(manifests, dir);
+        let resolved = self.fill_caches(&caches, &module).await?;
+        let own_proxy = caches.create_proxy(&resolved, self.downloads_dir)?;
 
         let own_cache = self.downloads_dir.join("go-cache");
         if !lookup::exists(&own_cache) {
@@ -138,10 +174,8 @@ impl PendingBuild<'_> {
 
         self.set_var("GOCACHE", &own_cache);
         self.set_var("GOMODCACHE", &caches.modules);
-        self.set_var(
-            "GOPROXY",
-            super::file_url(&caches.modules.join("cache/download")),
-        );
+        let proxies = [&own_proxy, &caches.proxy_dir()].map(|dir| super::file_url(dir));
+        self.set_var("GOPROXY", proxies.join(","));
         self.set_var("GONOPROXY", "none");
 
         // The download has verified the modules.
@@ -151,13 +185,15 @@ impl PendingBuild<'_> {
         self.program.grants.extend([
             Grant::Read(caches.build),
             Grant::Read(caches.modules),
+            Grant::Read(own_proxy),
             Grant::Write(own_cache),
         ]);
         Ok(())
     }
 
-    /// Downloads and compiles the imports of `module`, unless that has happened recently.
-    async fn fill_caches(&mut self, caches: &GoCaches, module: &GoModule) -> io::Result<()> {
+    /// Downloads and compiles the imports of `module`, unless that has happened recently. Returns
+    /// a `go.mod` with the versions that were chosen, which is empty if the download has failed.
+    async fn fill_caches(&mut self, caches: &GoCaches, module: &GoModule) -> io::Result<String> {
         let args = self.program.all_args();
         let flags = compilation_flags(&args);
         let mut env = self.go_vars.clone();
@@ -178,8 +214,11 @@ impl PendingBuild<'_> {
             caches.build.join(MARKERS_DIR).join(name.to_string())
         };
         let markers: BTreeSet<_> = module.standard_imports.iter().map(marker_of).collect();
-        if markers.iter().all(|marker| is_fresh(marker)) {
-            return Ok(());
+        if markers.iter().all(|marker| is_fresh(marker))
+            && let Some(Ok(resolved)) = markers.first().map(fs::read_to_string)
+            && !resolved.is_empty()
+        {
+            return Ok(resolved);
         }
 
         env.push(("GOCACHE".to_owned(), caches.build.display().to_string()));
@@ -205,12 +244,16 @@ impl PendingBuild<'_> {
         };
 
         let dir = self.download(download).await?;
-        if lookup::exists(dir.join("complete")) {
-            for marker in &markers {
-                fs::write(marker, "")?;
-            }
+        if !lookup::exists(dir.join("complete")) {
+            return Ok(String::new());
         }
-        Ok(())
+
+        let resolved = UntrustedDir::open(&dir)?.read("go.mod", MAX_MANIFEST_BYTES)?;
+        let resolved = String::from_utf8_lossy(&resolved).into_owned();
+        for marker in &markers {
+            fs::write(marker, &resolved)?;
+        }
+        Ok(resolved)
     }
 }
 

@@ -1,7 +1,7 @@
 //! Generates a Go module that needs the same packages as a project, but has none of its code.
 
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::Manifests;
 use crate::prepare::project::static_regex;
@@ -103,6 +103,28 @@ impl GoModule {
         }
         text + "func main() {}\n"
     }
+}
+
+/// Returns the directory in a module proxy and the version of each module that `manifest` requires.
+pub(super) fn required_versions(manifest: &str) -> Vec<(PathBuf, String)> {
+    let escape = |word: &str| {
+        let lower = |letter: &regex::Captures<'_>| format!("!{}", letter[0].to_lowercase());
+        static_regex!("[A-Z]").replace_all(word, lower).into_owned()
+    };
+
+    let mut versions = Vec::new();
+    for directive in parse_directives(manifest) {
+        if let [module, version] = &directive.words[..]
+            && directive.verb == "require"
+            && module
+                .split('/')
+                .all(|part| !matches!(part, "" | "." | ".."))
+            && !version.contains('/')
+        {
+            versions.push((Path::new(&escape(module)).join("@v"), escape(version)));
+        }
+    }
+    versions
 }
 
 /// One line of a `go.mod`, such as `require example.com/a v1.0.0`.
