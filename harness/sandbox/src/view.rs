@@ -295,4 +295,22 @@ mod tests {
         assert_eq!(view.symlinks[&in_dir("link")], Path::new("code"));
         assert!(view.traversed_dirs.contains(&in_dir("here")));
     }
+
+    #[test]
+    fn link_grants_no_writing_outside_of_its_project() {
+        let dir = tempfile::tempdir().unwrap();
+        let in_dir = |path: &str| dir.path().canonicalize().unwrap().join(path);
+        for path in ["project/server", "cache"] {
+            fs::create_dir_all(in_dir(path)).unwrap();
+        }
+        std::os::unix::fs::symlink("../cache", in_dir("project/client")).unwrap();
+
+        let mut view = View::default();
+        for path in ["project/server", "project/client"] {
+            view.set_writable_within(&in_dir(path), &in_dir("project"));
+        }
+
+        assert_eq!(view.access(&in_dir("project/server")), Access::Write);
+        assert_eq!(view.access(&in_dir("cache")), Access::Hidden);
+    }
 }

@@ -2,7 +2,7 @@
 
 use support::{CommandExt, require};
 
-use super::course::{CANARY, Course, Level, echo_item, node};
+use super::course::{CANARY, Course, Level, User, echo_item, node};
 
 const CHECK: &str = "import json\nassert json.load(open('answer.txt')) == 42\n";
 /// The end of every student's program, which must keep running.
@@ -195,6 +195,36 @@ fn placeholder_in_a_file_name_is_not_filled_in() {
     );
 
     course.grade_class("").assert_points("eve", Some(10));
+}
+
+#[test]
+fn program_that_a_later_build_relinks_is_not_inspected() {
+    let course = require!(Course::with_setup(User::Root, Level::Bare, &["make", "cc"]));
+    course.write_suite(&(echo_item("one", 1, "") + &echo_item("two", 1, "")));
+    course.write("run", &format!("#!/{CANARY}\n"));
+    course.command("chmod +x run").capture();
+    for dir in ["a", "b"] {
+        course.write(
+            &format!("class/eve/{dir}/main.c"),
+            "int main() { return 0; }",
+        );
+    }
+    let script = course.path("run").display().to_string();
+    let relink = format!("for file in ../.built/*/node; do ln -sf {script} $$file; done");
+    course.write(
+        "class/eve/b/Makefile",
+        &format!("node: main.c\n\tcc -o node main.c\n\t{relink}\n"),
+    );
+    course.write(
+        "class/eve/splitbrain.toml",
+        "program = { one = 'a/main.c', two = 'b/main.c' }",
+    );
+
+    let class = course.grade_class("");
+
+    let grade = class.grade("eve").to_string();
+    assert!(grade.contains("leads out of the submission"), "{grade}");
+    course.assert_canaries_are_safe("graded");
 }
 
 in_every_setup!(temporary_files_of_a_judge_are_private, tools: &[]);
