@@ -375,7 +375,8 @@ fn without_landlock_a_suite_that_needs_a_private_file_is_refused() {
 
     let data = course.path("peer.py").display().to_string();
     let scenario = format!(
-        "scenario.name = 's'\nprocess = [{{ name = 't', phase = 'test', command = ['cat', '{data}'] }}]"
+        "scenario.name = 's'
+        process = [{{ name = 't', phase = 'test', command = ['cat', '{data}'] }}]"
     );
     course.write("s.toml", &scenario);
     course.write_suite("[[item]]\nid = 's'\nkind = 'run'\nscenario = 's.toml'");
