@@ -15,7 +15,7 @@ fn files_and_sockets_behave_as_on_linux() {
     env.assert_prints(
         &format!("{TEST} -- python3 kernel.py Files Writes Loopback Pipes Locks Watches Children"),
         0,
-        "PASS: 17 tests passed ...",
+        "PASS: 18 tests passed ...",
     );
     env.assert_prints(
         &format!("{TEST} -- python3 kernel.py Urgent"),

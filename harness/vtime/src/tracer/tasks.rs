@@ -273,12 +273,17 @@ impl Tasks {
         self.thread_mut(id).tid = self.thread_process(id).tid;
     }
 
-    /// Detaches the children of a process that has exited.
+    /// Detaches the children of a process that has exited, and removes its zombies, as `init` does.
     pub(super) fn orphan_children(&mut self, parent: ProcessId) {
-        for process in self.processes.values_mut() {
+        let mut zombies = Vec::new();
+        for (&id, process) in &mut self.processes {
             if process.parent == Some(parent) {
                 process.parent = None;
+                zombies.extend(process.exit_status.map(|_| id));
             }
+        }
+        for id in zombies {
+            self.remove_process(id);
         }
     }
 
