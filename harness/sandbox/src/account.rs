@@ -86,12 +86,17 @@ pub fn kill_processes(user: u32, spare: u32) -> io::Result<()> {
 }
 
 /// Gives the files of the user `from` in and below `path` to the user `to`. Follows no links, even
-/// if a program changes the tree meanwhile.
+/// if a program changes the tree meanwhile. `path` must be canonical.
 ///
 /// # Errors
 /// Continues after errors, and returns the first one.
 pub fn transfer_files(path: &Path, from: u32, to: u32) -> io::Result<()> {
-    transfer(&Entry::open(path)?, from, to, 0)
+    let top = Entry::open(path)?;
+    // `O_NOFOLLOW` applies only to the last part of a path, and old kernels lack `openat2`.
+    if fs::read_link(top.path())? != path {
+        return Err(io::Error::from_raw_os_error(libc::ELOOP));
+    }
+    transfer(&top, from, to, 0)
 }
 
 fn transfer(entry: &Entry, from: u32, to: u32, depth: u32) -> io::Result<()> {

@@ -189,7 +189,7 @@ impl MountStep {
             Self::Bind(source) => sys::mount(Some(source), path, None, MS_BIND | MS_REC, None),
             Self::BindWritable(source) => {
                 // Unlike its path, the working directory cannot be exchanged.
-                sys::fchdir(sys::open_dir_without_links(source)?.as_fd())?;
+                sys::fchdir(sys::open_without_links(source)?.as_fd())?;
                 sys::mount(Some(c"."), path, None, MS_BIND | MS_REC, None)
             }
             Self::Pin => sys::mount(Some(path), path, None, MS_BIND, None),

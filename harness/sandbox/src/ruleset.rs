@@ -5,7 +5,6 @@ use std::ffi::CString;
 use std::fs::File;
 use std::io;
 use std::os::fd::{AsFd, AsRawFd, OwnedFd, RawFd};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use landlock::{
@@ -82,8 +81,10 @@ impl Ruleset {
             .handle_access(handled)?
             .scope(Scope::from_all(MAX_ABI))?
             .create()?
-            .add_rules(writable_rules(paths_with(Access::Write), handled))?
-            .add_rules(path_beneath_rules(paths_with(Access::Device), handled))?;
+            .add_rules(path_beneath_rules(
+                paths_with(Access::Write).chain(paths_with(Access::Device)),
+                handled,
+            ))?;
         if !layers.namespaces {
             let hidden: Vec<&Path> = paths_with(Access::Hidden)
                 .chain(paths_with(Access::Private))
@@ -98,7 +99,10 @@ impl Ruleset {
                     AccessFs::ReadDir,
                 ))?
                 .add_rules(path_beneath_rules(listable, AccessFs::ReadDir))?
-                .add_rules(path_beneath_rules(writable, handled))?;
+                .add_rules(path_beneath_rules(
+                    writable.iter().filter_map(lookup::canonicalize),
+                    handled,
+                ))?;
         }
 
         let Some(fd) = Option::<OwnedFd>::from(rules) else {
@@ -132,35 +136,23 @@ impl AsRawFd for Ruleset {
     }
 }
 
-/// Returns a rule for each of `paths` that exists. The function of this name in the `landlock`
-/// crate ignores all errors.
+/// Returns a rule for each of the canonical `paths` that exists. A link gets none, because a
+/// program may have put it there. The function of this name in the `landlock` crate follows links,
+/// and ignores all errors.
 fn path_beneath_rules(
     paths: impl IntoIterator<Item = impl AsRef<Path>>,
     access: impl Into<BitFlags<AccessFs>>,
 ) -> impl Iterator<Item = Result<PathBeneath<File>, RulesetError>> {
     let dir_access = access.into();
     let file_access = dir_access & AccessFs::from_file(MAX_ABI);
-    let mut options = File::options();
-    options.read(true).custom_flags(libc::O_PATH);
 
     paths.into_iter().filter_map(move |path| {
         let path = path.as_ref();
-        let file = lookup::ok(path, options.open(path))?;
+        let opened = sys::open_without_links(&path_to_cstring(path));
+        let file = File::from(lookup::ok(path, opened)?);
         let is_dir = lookup::ok(path, file.metadata())?.is_dir();
         let access = if is_dir { dir_access } else { file_access };
         Some(Ok(PathBeneath::new(file, access)))
-    })
-}
-
-/// Returns a rule for each of the canonical `dirs`, unless a program has just replaced a part of
-/// its path with a link.
-fn writable_rules<'a>(
-    dirs: impl Iterator<Item = &'a Path>,
-    access: BitFlags<AccessFs>,
-) -> impl Iterator<Item = Result<PathBeneath<OwnedFd>, RulesetError>> {
-    dirs.filter_map(move |path| {
-        let dir = lookup::ok(path, sys::open_dir_without_links(&path_to_cstring(path)))?;
-        Some(Ok(PathBeneath::new(dir, access)))
     })
 }
 

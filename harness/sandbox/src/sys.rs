@@ -217,9 +217,9 @@ pub(crate) fn fchdir(dir: BorrowedFd<'_>) -> io::Result<()> {
     unsafe { syscall!(SYS_fchdir, dir.as_raw_fd()) }.map(drop)
 }
 
-/// Opens a directory with `O_PATH`. Fails with `ELOOP` if any part of `path` is a link.
-pub(crate) fn open_dir_without_links(path: &CStr) -> io::Result<OwnedFd> {
-    let flags = libc::O_PATH | libc::O_DIRECTORY | libc::O_CLOEXEC;
+/// Opens a file with `O_PATH`. Fails with `ELOOP` if any part of `path` is a link.
+pub(crate) fn open_without_links(path: &CStr) -> io::Result<OwnedFd> {
+    let flags = libc::O_PATH | libc::O_CLOEXEC;
     // The `flags`, `mode` and `resolve` of `struct open_how`.
     let how = [flags as u64, 0, libc::RESOLVE_NO_SYMLINKS];
     let size = size_of_val(&how);

@@ -93,7 +93,7 @@ impl Host {
             host_user::clean_up(spec.settings)?;
             if let Some(user) = host_user::id(spec.settings) {
                 // The tracer has created the logs as that user.
-                sandbox::transfer_files(spec.nodes_dir, user, 0)?;
+                sandbox::transfer_files(&spec.nodes_dir.canonicalize()?, user, 0)?;
             }
 
             let is_interrupted = stop.reason.as_ref().is_some_and(StopReason::is_interrupt);

@@ -102,7 +102,8 @@ impl Drop for Confinement {
             // A hard link to one of these files would become root's too, and stay forever.
             let _ = host_user::clean_up(&self.settings);
             for dir in &self.own_dirs {
-                let _ = sandbox::transfer_files(dir, user, 0);
+                let real_dir = dir.canonicalize();
+                let _ = real_dir.and_then(|dir| sandbox::transfer_files(&dir, user, 0));
             }
         }
     }

@@ -216,7 +216,18 @@ impl SandboxFactory {
         }
 
         for path in &writable {
-            sandbox::transfer_files(path, 0, user)?;
+            // Below the folder, a running program may exchange a directory with a link.
+            let folder = program
+                .folder
+                .as_deref()
+                .filter(|folder| path.starts_with(folder));
+            let real_path = path.canonicalize()?;
+            if let Some(folder) = folder
+                && !real_path.starts_with(folder.canonicalize()?)
+            {
+                return Err(io::Error::other(StartError::DirectoryOutside));
+            }
+            sandbox::transfer_files(&real_path, 0, user)?;
         }
         for path in writable.iter().chain(&readable) {
             file_modes::check_access(path, &self.settings).map_err(io::Error::other)?;
