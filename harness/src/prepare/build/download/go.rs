@@ -5,7 +5,7 @@
 //! project's requirements and imports, but none of its code.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::os::unix::fs::{MetadataExt, symlink};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, symlink};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
@@ -26,7 +26,7 @@ const BUILD_CACHE: &str = "go-packages";
 /// The module cache for a user who has none.
 const MODULE_CACHE: &str = "go-mod";
 /// The directory in the build cache with a file for each import that has been provided. It holds
-/// the `go.mod` that the download has resolved.
+/// the `go.mod` that the download has resolved, so no build may read it.
 const MARKERS_DIR: &str = "provided";
 /// The time after which an import is provided again. Go deletes what looks unused for five days,
 /// and a build cannot record its use of a read-only cache.
@@ -78,7 +78,11 @@ impl GoCaches {
 
     fn open(settings: &Settings) -> Option<Self> {
         if settings.host_user().is_some() {
-            host_user::create_open_dir(Path::new(BUILD_CACHE).join(MARKERS_DIR)).ok()?;
+            let markers = host_user::create_open_dir(BUILD_CACHE)
+                .ok()?
+                .join(MARKERS_DIR);
+            let mut builder = fs::DirBuilder::new();
+            builder.recursive(true).mode(0o700).create(markers).ok()?;
             return Some(Self {
                 build: host_user::create_open_dir(BUILD_CACHE).ok()?,
                 modules: host_user::create_open_dir(MODULE_CACHE).ok()?,
@@ -149,7 +153,7 @@ impl GoCaches {
         fs::create_dir_all(dir)?;
         for entry in self.build.read_dir()? {
             let entry = entry?;
-            if entry.file_type()?.is_dir() {
+            if entry.file_type()?.is_dir() && entry.file_name() != MARKERS_DIR {
                 symlink(entry.path(), dir.join(entry.file_name()))?;
             }
         }
@@ -183,6 +187,7 @@ impl PendingBuild<'_> {
         // Go fails if it cannot add its index of a package to the cache.
         self.set_var("GODEBUG", "goindex=0");
         self.program.grants.extend([
+            Grant::Hidden(caches.build.join(MARKERS_DIR)),
             Grant::Read(caches.build),
             Grant::Read(caches.modules),
             Grant::Read(own_proxy),
@@ -192,7 +197,7 @@ impl PendingBuild<'_> {
     }
 
     /// Downloads and compiles the imports of `module`, unless that has happened recently. Returns
-    /// a `go.mod` with the versions that were chosen, which is empty if the download has failed.
+    /// a `go.mod` with the versions that were chosen.
     async fn fill_caches(&mut self, caches: &GoCaches, module: &GoModule) -> io::Result<String> {
         let args = self.program.all_args();
         let flags = compilation_flags(&args);
@@ -244,14 +249,12 @@ impl PendingBuild<'_> {
         };
 
         let dir = self.download(download).await?;
-        if !lookup::exists(dir.join("complete")) {
-            return Ok(String::new());
-        }
-
         let resolved = UntrustedDir::open(&dir)?.read("go.mod", MAX_MANIFEST_BYTES)?;
         let resolved = String::from_utf8_lossy(&resolved).into_owned();
-        for marker in &markers {
-            fs::write(marker, &resolved)?;
+        if lookup::exists(dir.join("complete")) {
+            for marker in &markers {
+                fs::write(marker, &resolved)?;
+            }
         }
         Ok(resolved)
     }
