@@ -215,6 +215,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
         let mut access = suite_access(&self.template, &entry.options, &entry.args, settings);
         access.hidden = vec![self.location.clone(), self.dir.clone()];
         access.hidden.extend_from_slice(&self.request.report_files);
+        access.hidden.extend(self.request.overrides.clone());
         access.writable.push(dir.clone());
         for upload in &entry.uploads {
             if let Ok(path) = std::path::absolute(upload.path()) {
