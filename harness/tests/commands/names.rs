@@ -90,6 +90,25 @@ def test_drain():
 }
 
 #[test]
+fn failure_that_a_test_of_pytest_expects_is_not_reported() {
+    let env = require!(TestEnv::new());
+    require!(has_pytest(&env));
+    env.write("inner.py", "def test_inner(): assert False");
+    env.write(
+        "test_outer.py",
+        "import pytest\ndef test_outer(): assert pytest.main(['inner.py']) == 1",
+    );
+    // The command of recent versions does not import the package `pytest` first.
+    let command = "from _pytest.config import main; exit(main())";
+
+    env.assert_prints(
+        &format!("{TEST} -- /usr/bin/python3 -c '{command}'"),
+        0,
+        "PASS: 1 test passed",
+    );
+}
+
+#[test]
 fn headline_has_the_line_at_which_a_go_test_waits() {
     let env = require!(TestEnv::with_tools(&["go"]));
     write_go_module(

@@ -185,20 +185,20 @@ def on_pytest_report(result):
         report(result.outcome, result.nodeid)
 
 
-def attach_to_pytest(config_module, outcomes):
-    original = config_module.get_config
+def attach_to_pytest(config_class, outcomes):
+    # The command `pytest` may already be creating its configuration, but has not yet parsed it.
+    original = config_class.parse
 
-    def get_config(*arguments, **options):
-        config = original(*arguments, **options)
+    def parse(config, *arguments, **options):
         if not runners and not running:
             plugin = PytestPlugin()
             config.pluginmanager.register(plugin, "splitbrain")
             # Flags such as `--version` start no session.
             config.add_cleanup(plugin.pytest_sessionfinish)
             start_runner()
-        return config
+        return original(config, *arguments, **options)
 
-    config_module.get_config = get_config
+    config_class.parse = parse
     for name in ("Skipped", "XFailed"):
         if hasattr(outcomes, name):
             observe_skips(getattr(outcomes, name))
@@ -217,5 +217,5 @@ def attach(module):
     """Handles the import of a `module` that follows those to be observed."""
     if module == "unittest.main" and hasattr(sys.modules.get("unittest"), "TestLoader"):
         attach_to_unittest(sys.modules["unittest"])
-    elif module == "_pytest.main" and hasattr(sys.modules.get("_pytest.config"), "get_config"):
-        attach_to_pytest(sys.modules["_pytest.config"], sys.modules.get("_pytest.outcomes"))
+    elif module == "_pytest.main" and hasattr(sys.modules.get("_pytest.config"), "Config"):
+        attach_to_pytest(sys.modules["_pytest.config"].Config, sys.modules.get("_pytest.outcomes"))
