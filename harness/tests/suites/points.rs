@@ -53,7 +53,7 @@ fn advice_fits_the_evidence() {
         (
             "grade lww-kv --item alone",
             "lww_merge_stops_early",
-            "merged entry was not stored",
+            "(kv_merge) gave the node",
         ),
         (
             "grade gossip-glomers --item 3a",
