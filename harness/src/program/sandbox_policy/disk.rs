@@ -46,6 +46,8 @@ pub(crate) fn exceeded_disk_limit(
     match check_size(dir, remaining) {
         Ok(_) => None,
         Err(SizeError::TooLarge) => Some(ResourceLimit::Disk(max_bytes)),
+        // A test of permissions locks a directory for a moment, which a poll may happen to see.
+        Err(SizeError::UnreadableDirectory) if !settings.trust().is_graded() => None,
         Err(SizeError::UnreadableDirectory) => Some(ResourceLimit::UnreadableDirectory),
     }
 }
@@ -79,6 +81,25 @@ mod tests {
     use std::io::Write;
 
     use super::*;
+
+    #[test]
+    fn own_program_may_have_a_directory_that_cannot_be_listed() {
+        // Even root cannot list a directory whose path is too long.
+        let dir = tempfile::tempdir().unwrap();
+        let nested = vec!["d".repeat(200); 12].join("/");
+        let top = results::untrusted::UntrustedDir::open(dir.path()).unwrap();
+        top.create_dir_all(&nested).unwrap();
+        top.subdir(&nested)
+            .unwrap()
+            .create_dir_all(&nested)
+            .unwrap();
+
+        let size = check_size(dir.path(), u64::MAX);
+        let limit = exceeded_disk_limit(dir.path(), &[], u64::MAX, &Settings::unsandboxed());
+
+        assert_eq!(size, Err(SizeError::UnreadableDirectory));
+        assert_eq!(limit, None);
+    }
 
     #[test]
     fn deleted_open_files_count() {
