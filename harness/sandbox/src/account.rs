@@ -86,7 +86,7 @@ pub fn kill_processes(user: u32, spare: u32) -> io::Result<()> {
 }
 
 /// Gives the files of the user `from` in and below `path` to the user `to`. Follows no links, even
-/// if a program changes the tree meanwhile. `path` must be canonical.
+/// if a program changes the tree meanwhile. The parent of `path` must be canonical.
 ///
 /// # Errors
 /// Continues after errors, and returns the first one.

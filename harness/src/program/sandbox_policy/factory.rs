@@ -193,6 +193,22 @@ impl SandboxFactory {
         })
     }
 
+    /// Resolves all but the last part of `path`. Fails if that leaves the program's folder, in
+    /// which a running program may exchange a directory with a link.
+    fn resolve_parent(&self, path: &Path) -> io::Result<PathBuf> {
+        let resolved = match path.parent().zip(path.file_name()) {
+            Some((parent, name)) => parent.canonicalize()?.join(name),
+            None => path.canonicalize()?,
+        };
+        if let Some(folder) = &self.program.folder
+            && path.starts_with(folder)
+            && !resolved.starts_with(folder.canonicalize()?)
+        {
+            return Err(io::Error::other(StartError::DirectoryOutside));
+        }
+        Ok(resolved)
+    }
+
     /// If the program runs as another user, gives that user what it may write.
     fn hand_over_files(&self, node_dir: &Path) -> io::Result<()> {
         let Some(user) = host_user::id(&self.settings) else {
@@ -216,18 +232,7 @@ impl SandboxFactory {
         }
 
         for path in &writable {
-            // Below the folder, a running program may exchange a directory with a link.
-            let folder = program
-                .folder
-                .as_deref()
-                .filter(|folder| path.starts_with(folder));
-            let real_path = path.canonicalize()?;
-            if let Some(folder) = folder
-                && !real_path.starts_with(folder.canonicalize()?)
-            {
-                return Err(io::Error::other(StartError::DirectoryOutside));
-            }
-            sandbox::transfer_files(&real_path, 0, user)?;
+            sandbox::transfer_files(&self.resolve_parent(path)?, 0, user)?;
         }
         for path in writable.iter().chain(&readable) {
             file_modes::check_access(path, &self.settings).map_err(io::Error::other)?;
