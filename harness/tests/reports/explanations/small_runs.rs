@@ -154,9 +154,20 @@ fn zoo_bugs_shrink_to_plans_that_the_reference_passes() {
         }
     }
 
-    let small_count = sizes.iter().filter(|(ops, _)| *ops <= 8).count();
     assert!(sizes.len() >= 30, "{sizes:?}");
-    assert!(10 * small_count >= 9 * sizes.len(), "{sizes:?}");
+    sizes.retain(|(ops, _)| *ops > 8);
+    // The first needs 20 requests, the second outlasts the budget, and the others waste bandwidth
+    // only with 100 elements.
+    assert_eq!(
+        Vec::from_iter(sizes.iter().map(|(_, name)| name.as_str())),
+        [
+            "stops-reading",
+            "needs-peers",
+            "digest-of-order",
+            "digest-is-list",
+            "always-sends"
+        ]
+    );
 }
 
 #[test]
