@@ -62,7 +62,7 @@ pub struct GradeRequest {
     pub program: Option<Program>,
     /// The programs that replace `program` in individual items, by item id.
     pub item_programs: BTreeMap<String, ItemProgram>,
-    /// Whether one of the programs among which those were chosen has failed to build.
+    /// Whether any candidate for `item_programs` failed to build.
     pub has_unbuilt_candidate: bool,
     /// Whether `program` is run in place of the background processes of each cluster.
     pub replaces_cluster_programs: bool,

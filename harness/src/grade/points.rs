@@ -122,7 +122,7 @@ fn first_difference(result: &TranscriptResult) -> String {
     result.note.clone()
 }
 
-/// Returns the label of the worst finding of a run. A crash has that of a crash in a transcript.
+/// Returns the label of the worst finding of a run. Crashes are labeled as in transcripts.
 fn failure_cause(run: &VerdictDocument) -> String {
     let Some(key) = run.primary_finding() else {
         return String::new();

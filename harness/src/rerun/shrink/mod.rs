@@ -47,7 +47,7 @@ pub enum Miss {
     Passed,
     /// The worst finding is another one.
     OtherFailure,
-    /// The run has shown nothing.
+    /// The verdict is UNKNOWN.
     Undecided,
 }
 

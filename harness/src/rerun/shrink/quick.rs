@@ -22,7 +22,7 @@ use crate::workers::Executor;
 /// The work that one failure may take.
 pub(crate) const WORK_PER_FAILURE: f64 = 80.0;
 
-/// The amounts that cost a small program about as much as its start.
+/// The messages and the virtual seconds that cost about as much as starting a small program.
 const MESSAGES_PER_UNIT: f64 = 500.0;
 const NODE_SECONDS_PER_UNIT: f64 = 50.0;
 
@@ -156,7 +156,7 @@ struct Trials<'a> {
     /// The work so far.
     work: f64,
     smallest: Option<VerdictDocument>,
-    /// Whether a run has failed to start, reached a limit or looped. So may each further one.
+    /// Whether a run failed to start, reached a limit or looped. Further runs may do the same.
     is_stopped: bool,
 }
 

@@ -39,14 +39,14 @@ pub struct RunTrace {
 }
 
 impl RunTrace {
-    /// Returns the identities of the operations that `is_kept`.
+    /// Returns the identities of the operations for which `is_kept` returns true.
     pub(super) fn select(&self, is_kept: impl Fn(&IssuedOp) -> bool) -> Vec<OperationId> {
         let kept = self.operations.iter().filter(|op| is_kept(op));
         kept.map(|op| op.id).collect()
     }
 
-    /// Returns the identities of the operations up to the last one of the anomaly. If that is a
-    /// final one, any operation may matter, but those after the others are the least likely to.
+    /// Returns the identities of the operations up to the last one of the anomaly. The
+    /// anomaly's final reads are ignored, because they follow all operations.
     pub(super) fn up_to_witness(&self) -> Vec<OperationId> {
         let last = self.operations.iter().rposition(|op| op.is_witness);
         let prefix = &self.operations[..last.map_or(0, |index| index + 1)];

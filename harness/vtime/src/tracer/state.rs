@@ -219,7 +219,7 @@ pub(crate) struct Fixups {
     pub(crate) metadata: bool,
     /// Whether the call creates a thread or process, so that `EAGAIN` may be the machine's fault.
     pub(crate) is_fork: bool,
-    /// Whether the call may pass descriptors, of which only so many of a user can be in flight.
+    /// Whether the call may pass descriptors. Linux limits the descriptors in flight per user.
     pub(crate) sends_descriptors: bool,
     /// The time until which the thread then waits for its disk.
     pub(crate) disk_wait_ns: Option<TimeNs>,

@@ -23,7 +23,7 @@ pub(super) struct Step {
     pub(super) row: SequenceRow,
     /// The type of the message. Only steps with a type are folded.
     pub(super) kind: Option<String>,
-    /// The parts of the outcome that tell the message from its repetitions.
+    /// The parts of the outcome that distinguish the message from its repetitions.
     pub(super) fate: String,
     pub(super) response: String,
     /// The node whose state the step may change from outside, by an operation or a restart.
