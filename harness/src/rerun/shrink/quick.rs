@@ -91,7 +91,8 @@ pub(crate) fn shrink_failure(
 ) {
     match search(run, program, budget, executor) {
         Ok(reduction) => run.reduction = Some(Box::new(reduction)),
-        Err(_) => {
+        Err(error) => {
+            tracing::debug!(%error, "shrinking was abandoned");
             let _ = remove_tree(&Path::new(&run.run_dir).join(SHRUNK_DIR));
         }
     }
