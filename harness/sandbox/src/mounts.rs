@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{CStr, CString};
 use std::io;
-use std::os::fd::AsFd;
+use std::os::fd::{AsFd, AsRawFd};
 use std::path::Path;
 
-use libc::{MS_BIND, MS_NODEV, MS_NOSUID, MS_PRIVATE, MS_REC};
+use libc::{AT_FDCWD, MS_BIND, MS_NODEV, MS_NOSUID, MS_PRIVATE, MS_REC};
 
 use crate::limits::MAX_PROCESSES;
 use crate::{Access, Layers, View, lookup, path_to_cstring, sys};
@@ -22,16 +22,16 @@ enum MountStep {
     CreateDir,
     CreateFile,
     Symlink(CString),
-    Bind(CString),
-    /// Binds a directory, unless a program has just replaced a part of its path with a link.
-    BindWritable(CString),
+    /// Binds a file or directory, unless a program has replaced a part of its path with a link.
+    Bind {
+        source: CString,
+        is_writable: bool,
+    },
     /// Makes a directory a mount point, so that it cannot be renamed.
     Pin,
     /// Mounts a file system with the given type and options.
     Mount(&'static CStr, &'static CStr),
-    SetReadOnly {
-        recursive: bool,
-    },
+    SetReadOnly,
     DisableLinks,
     Write(String),
     PivotRoot,
@@ -100,7 +100,7 @@ impl MountPlan {
             let limit = MountStep::Write(MAX_PROCESSES.to_string());
             last_steps.push((Path::new("/proc/sys/kernel/pid_max"), limit));
         }
-        last_steps.push((proc, MountStep::SetReadOnly { recursive: false }));
+        last_steps.push((proc, MountStep::SetReadOnly));
         Self::new(view, last_steps)
     }
 
@@ -122,20 +122,19 @@ impl MountPlan {
         for (path, access) in view.mount_points() {
             let steps = steps_by_path.entry(path).or_default();
             match access {
-                Access::Read | Access::Device => {
-                    steps.push(MountStep::Bind(path_to_cstring(path)));
-                    steps.push(MountStep::SetReadOnly { recursive: true });
-                }
-                Access::Write => steps.push(MountStep::BindWritable(path_to_cstring(path))),
+                Access::Read | Access::Device | Access::Write => steps.push(MountStep::Bind {
+                    source: path_to_cstring(path),
+                    is_writable: access == Access::Write,
+                }),
                 Access::Private => steps.push(MountStep::Mount(c"tmpfs", PRIVATE_TMPFS_OPTIONS)),
                 Access::Hidden if lookup::is_dir(path) => {
                     steps.push(MountStep::Mount(c"tmpfs", EMPTY_TMPFS_OPTIONS));
                     read_only_mounts.push(path);
                 }
-                Access::Hidden => {
-                    steps.push(MountStep::Bind(c"/dev/null".into()));
-                    steps.push(MountStep::SetReadOnly { recursive: true });
-                }
+                Access::Hidden => steps.push(MountStep::Bind {
+                    source: c"/dev/null".into(),
+                    is_writable: false,
+                }),
             }
             if view.link_free_dirs.iter().any(|dir| path.starts_with(dir)) {
                 steps.push(MountStep::DisableLinks);
@@ -157,7 +156,7 @@ impl MountPlan {
             plan.push(path, step);
         }
         for path in read_only_mounts {
-            plan.push(path, MountStep::SetReadOnly { recursive: false });
+            plan.push(path, MountStep::SetReadOnly);
         }
         plan.push(root, MountStep::PivotRoot);
         plan
@@ -186,12 +185,10 @@ impl MountStep {
             Self::CreateDir => sys::mkdir(path, 0o755),
             Self::CreateFile => sys::mknod(path, libc::S_IFREG),
             Self::Symlink(target) => sys::symlink(target, path),
-            Self::Bind(source) => sys::mount(Some(source), path, None, MS_BIND | MS_REC, None),
-            Self::BindWritable(source) => {
-                // Unlike its path, the working directory cannot be exchanged.
-                sys::fchdir(sys::open_without_links(source)?.as_fd())?;
-                sys::mount(Some(c"."), path, None, MS_BIND | MS_REC, None)
-            }
+            Self::Bind {
+                source,
+                is_writable,
+            } => bind(source, path, *is_writable),
             Self::Pin => sys::mount(Some(path), path, None, MS_BIND, None),
             Self::Mount(kind, options) => sys::mount(
                 Some(kind),
@@ -200,11 +197,10 @@ impl MountStep {
                 MS_NOSUID | MS_NODEV,
                 Some(options),
             ),
-            Self::SetReadOnly { recursive } => {
-                let flags = if *recursive { libc::AT_RECURSIVE } else { 0 };
-                sys::mount_setattr(path, flags, libc::MOUNT_ATTR_RDONLY)
+            Self::SetReadOnly => sys::mount_setattr(AT_FDCWD, path, 0, libc::MOUNT_ATTR_RDONLY),
+            Self::DisableLinks => {
+                sys::mount_setattr(AT_FDCWD, path, 0, libc::MOUNT_ATTR_NOSYMFOLLOW)
             }
-            Self::DisableLinks => sys::mount_setattr(path, 0, libc::MOUNT_ATTR_NOSYMFOLLOW),
             Self::Write(text) => crate::write_kernel_file(path, text.as_bytes()),
             Self::PivotRoot => {
                 sys::chdir(path)?;
@@ -213,4 +209,15 @@ impl MountStep {
             }
         }
     }
+}
+
+/// Mounts the canonical path `source` at `target`. Each is resolved only once, because a running
+/// program may exchange it with a link.
+fn bind(source: &CStr, target: &CStr, is_writable: bool) -> io::Result<()> {
+    let tree = sys::open_tree(sys::open_without_links(source)?.as_fd())?;
+    if !is_writable {
+        let flags = libc::AT_EMPTY_PATH | libc::AT_RECURSIVE;
+        sys::mount_setattr(tree.as_raw_fd(), c"", flags, libc::MOUNT_ATTR_RDONLY)?;
+    }
+    sys::move_mount(tree.as_fd(), target)
 }

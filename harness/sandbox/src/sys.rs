@@ -211,12 +211,6 @@ pub(crate) fn chdir(path: &CStr) -> io::Result<()> {
     unsafe { syscall!(SYS_chdir, path.as_ptr()) }.map(drop)
 }
 
-/// Changes the working directory to an open one.
-pub(crate) fn fchdir(dir: BorrowedFd<'_>) -> io::Result<()> {
-    // SAFETY: the call takes no pointers.
-    unsafe { syscall!(SYS_fchdir, dir.as_raw_fd()) }.map(drop)
-}
-
 /// Opens a file with `O_PATH`. Fails with `ELOOP` if any part of `path` is a link.
 pub(crate) fn open_without_links(path: &CStr) -> io::Result<OwnedFd> {
     let flags = libc::O_PATH | libc::O_CLOEXEC;
@@ -263,23 +257,38 @@ pub(crate) fn mount(
     unsafe { syscall!(SYS_mount, source, target.as_ptr(), fs_type, flags, options) }.map(drop)
 }
 
-/// Sets the `MOUNT_ATTR_*` bits in `attributes` on the mount at `path`.
-pub(crate) fn mount_setattr(path: &CStr, flags: c_int, attributes: u64) -> io::Result<()> {
+/// Returns a detached copy of the mounts at and below `file`.
+pub(crate) fn open_tree(file: BorrowedFd<'_>) -> io::Result<OwnedFd> {
+    let lookup = (libc::AT_EMPTY_PATH | libc::AT_RECURSIVE) as u32;
+    let flags = lookup | libc::OPEN_TREE_CLONE | libc::OPEN_TREE_CLOEXEC;
+    // SAFETY: the path is a C string, and the new descriptor has no other owner.
+    unsafe {
+        syscall!(SYS_open_tree, file.as_raw_fd(), c"".as_ptr(), flags)
+            .map(|fd| OwnedFd::from_raw_fd(fd))
+    }
+}
+
+/// Attaches the result of [`open_tree`] at `path`.
+pub(crate) fn move_mount(tree: BorrowedFd<'_>, path: &CStr) -> io::Result<()> {
+    let tree = tree.as_raw_fd();
+    let path = path.as_ptr();
+    let flags = libc::MOVE_MOUNT_F_EMPTY_PATH;
+    // SAFETY: both paths are C strings.
+    unsafe { syscall!(SYS_move_mount, tree, c"".as_ptr(), AT_FDCWD, path, flags) }.map(drop)
+}
+
+/// Sets the `MOUNT_ATTR_*` bits in `attributes` on the mount at `path`, which is relative to `dir`.
+pub(crate) fn mount_setattr(
+    dir: c_int,
+    path: &CStr,
+    flags: c_int,
+    attributes: u64,
+) -> io::Result<()> {
     let attr = [attributes, 0, 0, 0];
     let path = path.as_ptr();
     let size = size_of_val(&attr);
     // SAFETY: `path` is a C string, and `attr` has the layout of `struct mount_attr`.
-    unsafe {
-        syscall!(
-            SYS_mount_setattr,
-            AT_FDCWD,
-            path,
-            flags,
-            attr.as_ptr(),
-            size
-        )
-    }
-    .map(drop)
+    unsafe { syscall!(SYS_mount_setattr, dir, path, flags, attr.as_ptr(), size) }.map(drop)
 }
 
 /// Makes `new_root` the root mount, and moves the old root to `put_old`.
