@@ -182,3 +182,20 @@ impl Entry {
         result
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn transfer_follows_no_link_in_a_parent() {
+        let dir = tempfile::tempdir().unwrap();
+        let top = dir.path().canonicalize().unwrap();
+        fs::create_dir_all(top.join("tools/lib")).unwrap();
+        std::os::unix::fs::symlink("tools", top.join("app")).unwrap();
+
+        let error = transfer_files(&top.join("app/lib"), 0, 0).unwrap_err();
+
+        assert_eq!(error.raw_os_error(), Some(libc::ELOOP));
+    }
+}

@@ -50,6 +50,7 @@ mod class;
 pub(crate) mod course;
 mod foreign_runs;
 mod hosts;
+mod links;
 mod machine;
 mod replays;
 mod sandbox;

@@ -253,15 +253,19 @@ fn add_folder(view: &mut View, path: &Path) {
     add_node_packages(view, folder);
 }
 
-/// Exposes the packages that Node.js finds from `folder`.
+/// Exposes the packages that Node.js finds from `folder`. Those in a directory that is readable
+/// anyway get no entry, which would keep them read-only if that directory becomes writable.
 pub(super) fn add_node_packages(view: &mut View, folder: &Path) {
-    let packages = folder
-        .ancestors()
-        .flat_map(|dir| ["node_modules", "package.json"].map(|name| dir.join(name)));
-    view.set_access(
-        Access::Read,
-        packages.filter(|path| !lookup::is_symlink(path)),
-    );
+    for dir in folder.ancestors() {
+        for name in ["node_modules", "package.json"] {
+            let path = dir.join(name);
+            let real = lookup::canonicalize(&path);
+            let is_missing = real.is_some_and(|real| view.access(&real) != Access::Read);
+            if is_missing && !lookup::is_symlink(&path) {
+                view.set_access(Access::Read, [path]);
+            }
+        }
+    }
 }
 
 /// Exposes the installation that an interpreter resolves to, and its virtual environment if it has
