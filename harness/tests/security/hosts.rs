@@ -384,6 +384,23 @@ fn without_landlock_a_suite_that_needs_a_private_file_is_refused() {
     assert!(output.stderr.contains("--sandbox-read"), "{output}");
 }
 
+#[test]
+fn without_landlock_a_submission_cannot_read_the_files_of_flags() {
+    let course = require!(Course::with_setup(User::Root, Level::Bare, &[]));
+    course.write("class/amy/node.py", &node(""));
+    course.write("class/eve/node.py", &node(""));
+    course.write("../open/overrides.toml", "amy.program = 'node.py'");
+    course.set_build(
+        "eve",
+        "cd @TOP@/open && ls events.jsonl && ! cat events.jsonl && ! cat overrides.toml",
+    );
+
+    let class = course
+        .grade_class("--jobs 1 --events ../open/events.jsonl --overrides ../open/overrides.toml");
+
+    class.assert_points("eve", Some(10));
+}
+
 /// Returns a command that fails only the first time, as if a classmate had occupied a resource.
 fn command_that_fails_once() -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();

@@ -253,6 +253,7 @@ fn grade_program(
     let dir = result_dir(out.clone(), &format!("grade-{}", suite.name), target.seed)?;
     let _lock = DirLock::acquire(&dir)?;
 
+    reports.create_event_log()?;
     let mut executor = Executor::new(limits.to_run_limits(), None, *output, settings)?;
     let mut live = LiveGrade::start(suite, reports, output)?;
     let document = match access {
@@ -340,6 +341,7 @@ fn grade_class(
         ..
     } = &args.program;
     let mut grader = ClassGrader::open(request, output, settings)?;
+    reports.create_event_log()?;
     let mut executor = Executor::new(limits.to_run_limits(), args.jobs, *output, settings)?;
     grader.grade(
         &|kind, event| reports.log_event(kind, &event),

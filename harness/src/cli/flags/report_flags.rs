@@ -170,6 +170,15 @@ impl ReportFlags {
         Ok(())
     }
 
+    /// Creates the `--events` file, if one was requested. Only a file that exists can be closed to
+    /// submissions.
+    pub(crate) fn create_event_log(&self) -> Result<(), FatalError> {
+        match &self.events {
+            Some(file) if !sandbox::lookup::exists(file) => append_to_file(file, ""),
+            _ => Ok(()),
+        }
+    }
+
     /// Appends a JSON line to the `--events` file, if one was requested. `payload` must serialize
     /// to an object, which gets `kind` as its `event` field.
     pub(crate) fn log_event(&self, kind: &str, payload: &impl Serialize) -> Result<(), FatalError> {
