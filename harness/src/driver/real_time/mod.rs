@@ -24,6 +24,7 @@ use crate::supervisor::cancellation::EXIT_GRACE_PERIOD;
 use crate::supervisor::{
     NodeEvent, NodeEventKind, ProcessExit, ProcessState, SendError, StderrLog, Supervisor,
 };
+pub(crate) use ports::{MAX_LINGER, wait_for_ports};
 pub(crate) use proxy::Proxy;
 
 /// Capacity of the channel from the supervisor to the engine, in events.

@@ -4,8 +4,13 @@
 //! It has another number, because some servers use their port for UDP too.
 
 use std::io;
-use std::net::{Ipv4Addr, TcpListener, UdpSocket};
+use std::net::{Ipv4Addr, UdpSocket};
 use std::ops::Range;
+use std::time::Duration;
+
+use tokio::net::TcpSocket;
+
+use super::proxy::wait_before_retry;
 
 /// The ports to choose from. They and their locks lie below the ephemeral range that the OS uses
 /// for outgoing connections.
@@ -15,6 +20,12 @@ const LOCK_OFFSET: u16 = 10_000;
 
 /// The distance between the first ports that processes with consecutive IDs try.
 const PORTS_PER_PID: u32 = 97;
+
+/// The time for which a closed connection can occupy its port, with a margin. On Linux, the state
+/// `TIME_WAIT` lasts for 60 s.
+pub(crate) const MAX_LINGER: Duration = Duration::from_secs(70);
+/// A number of ports that suffices for all runs that can start within [`MAX_LINGER`].
+const SPARE_PORT_COUNT: usize = 1000;
 
 /// A set of reserved ports. Each is protected by its lock until this value is dropped.
 #[derive(Debug, Default)]
@@ -60,14 +71,67 @@ impl PortReservation {
     }
 }
 
-/// Returns whether the port can be bound.
+/// Waits until the connections of earlier programs occupy none of `fixed_ports`, and leave enough
+/// others. Gives up after [`MAX_LINGER`], because a port then belongs to a running program.
+pub(crate) async fn wait_for_ports(fixed_ports: &[u16]) {
+    let are_available = || {
+        let mut spare_ports = PORT_RANGE.filter(|port| is_free(*port));
+        // Port 0 stands for any ephemeral port.
+        is_free(0)
+            && fixed_ports.iter().all(|port| is_free(*port))
+            && spare_ports.nth(SPARE_PORT_COUNT).is_some()
+    };
+    let wait = async {
+        while !are_available() {
+            wait_before_retry().await;
+        }
+    };
+    let _ = tokio::time::timeout(MAX_LINGER, wait).await;
+}
+
+/// Returns whether nothing occupies the port, even for a server that does not set `SO_REUSEADDR`.
 fn is_free(port: u16) -> bool {
-    TcpListener::bind((Ipv4Addr::UNSPECIFIED, port)).is_ok()
+    let address = (Ipv4Addr::UNSPECIFIED, port).into();
+    let result = TcpSocket::new_v4().and_then(|socket| socket.bind(address));
+    !result.is_err_and(|error| error.kind() == io::ErrorKind::AddrInUse)
 }
 
 #[cfg(test)]
 mod tests {
+    use std::net::{TcpListener, TcpStream};
+
     use super::*;
+
+    /// Leaves a connection on `port` in the state `TIME_WAIT`.
+    fn leave_closed_connection(port: u16) {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).expect("port is free");
+        let _client = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).expect("it is listening");
+        drop(listener.accept());
+    }
+
+    #[test]
+    fn skips_port_of_closed_connection() {
+        let first = PortReservation::reserve(1).expect("port is available");
+        let port = first.numbers[0];
+        leave_closed_connection(port);
+        drop(first);
+
+        let second = PortReservation::reserve(1).expect("port is available");
+
+        assert_ne!(second.numbers[0], port);
+    }
+
+    #[tokio::test]
+    async fn waits_only_for_occupied_fixed_port() {
+        let reservation = PortReservation::reserve(1).expect("port is available");
+        let ports = &reservation.numbers;
+        let wait = || tokio::time::timeout(Duration::ZERO, wait_for_ports(ports));
+        assert!(wait().await.is_ok());
+
+        leave_closed_connection(ports[0]);
+
+        assert!(wait().await.is_err());
+    }
 
     #[test]
     fn ports_are_exclusive() {

@@ -265,6 +265,6 @@ async fn accept(
     clippy::disallowed_methods,
     reason = "no event reports that a port has opened"
 )]
-async fn wait_before_retry() {
+pub(super) async fn wait_before_retry() {
     tokio::time::sleep(RETRY_INTERVAL).await;
 }

@@ -1,9 +1,18 @@
 //! Separates submissions from the course and from each other, where their sandbox does not.
 
+use std::time::{Duration, Instant};
+
+use results::Exit;
+use workloads::suite::ItemKind;
+
 use super::GradeTask;
+use crate::driver::real_time::{MAX_LINGER, wait_for_ports};
 use crate::error::FatalError;
+use crate::grade::GradeRequest;
+use crate::os::deadline;
 use crate::program::sandbox_policy::{Trust, WorkerAccess, file_modes, has_consent};
 use crate::run::store::DEFAULT_STORE_DIR;
+use crate::supervisor::cancellation::Cancellation;
 use crate::workers::Executor;
 
 /// Prepares the machine and `executor` for `tasks`, if they are submissions.
@@ -50,4 +59,40 @@ pub(super) fn isolate_submissions<S, P>(
         .retain(|path| path.to_str().is_some());
     executor.settings.private_paths = settings.private_paths;
     Ok(())
+}
+
+/// Waits until an earlier submission's connections have released the ports that `request` needs.
+/// Only programs in real time use the network of the host. Returns the duration of the wait.
+///
+/// # Errors
+///
+/// Fails if a signal arrives.
+pub(super) async fn wait_for_network(
+    request: &GradeRequest,
+    stop: &mut Cancellation,
+) -> Result<Duration, FatalError> {
+    if request.clock.is_virtual() {
+        return Ok(Duration::ZERO);
+    }
+
+    let mut fixed_ports = Vec::new();
+    for request in request.with_nested() {
+        for item in &request.suite.items {
+            if let ItemKind::Run(run) = &item.kind
+                && let Ok(scenario) = workloads::resolve_scenario(&run.options)
+            {
+                for process in &scenario.processes {
+                    fixed_ports.extend_from_slice(&process.listen);
+                }
+            }
+        }
+    }
+
+    let _step = deadline::nested_step(MAX_LINGER);
+    #[expect(clippy::disallowed_methods, reason = "the wait is in real time")]
+    let start_time = Instant::now();
+    tokio::select! {
+        () = wait_for_ports(&fixed_ports) => Ok(start_time.elapsed()),
+        cause = stop.cancelled() => Err(FatalError::new(Exit::Terminated, cause.to_string())),
+    }
 }

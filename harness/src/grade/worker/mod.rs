@@ -2,7 +2,7 @@
 //!
 //! - `access`: the paths that the worker needs.
 //! - `budget`: the limit on the total time.
-//! - `isolation`: what the parent must do to keep submissions apart.
+//! - `isolation`: keeps submissions apart where their sandbox does not.
 //! - `notices`: the progress that the worker reports.
 //! - `queue`: replaces workers that die, and retries after faults of the machine.
 //! - `shrinking`: finds smaller runs for the failures of a grade.
@@ -145,9 +145,17 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
         let wall_limit = limits.wall_limit(0.0);
         deadline::start_step(wall_limit);
         let suite = self.suite.load(&executor.settings)?;
-        let budget = TimeBudget::start(limits, &self.target.build, self.spent);
+        let mut budget = TimeBudget::start(limits, &self.target.build, self.spent);
         let mut prepared = executor
             .block_on(async |stop, settings| self.prepare(&suite, &budget, stop, settings).await)?;
+        if let Ok(prepared) = &prepared
+            && self.trust == Trust::Submission
+        {
+            let waited = executor.block_on(async |stop, _| {
+                isolation::wait_for_network(&prepared.request, stop).await
+            })?;
+            budget.extend(waited);
+        }
 
         let document = match &mut prepared {
             Ok(prepared) => self.grade_prepared(&suite, prepared, budget, executor),

@@ -86,7 +86,7 @@ pub struct Process {
     /// The TCP or UDP ports of a program that chooses its own. It is ready once all are open.
     #[serde(default)]
     #[schemars(length(max = MAX_PORTS), inner(range(min = 1, max = 65535)))]
-    pub(super) listen: Vec<u16>,
+    pub listen: Vec<u16>,
     /// The processes, nodes or setup tasks that must be ready, or have succeeded, before the first
     /// start of this background process.
     #[serde(default)]
