@@ -62,7 +62,7 @@ fn counter_that_hangs_during_partitions_fails_unless_lenient() {
 }
 
 #[test]
-fn failure_shows_most_common_error_and_first_failed_request() {
+fn failure_shows_most_common_error_and_first_failed_requests() {
     let env = require!(TestEnv::new());
 
     for (args, error) in [
@@ -82,7 +82,7 @@ fn failure_shows_most_common_error_and_first_failed_request() {
         assert_eq!(check["name"], "availability");
         let anomaly = &check["anomalies"][0];
         assert!(anomaly["summary"].to_string().contains(error), "{anomaly}");
-        assert_eq!(anomaly["messages"].as_array().map(Vec::len), Some(2));
+        assert_eq!(anomaly["messages"].as_array().map(Vec::len), Some(6));
     }
 }
 

@@ -15,7 +15,8 @@ pub struct Evidence {
     pub ops: Vec<EvidenceOp>,
     /// The messages, sorted by id.
     pub messages: Vec<EvidenceMessage>,
-    /// The whole run in order of time, if it has failed and is small.
+    /// The whole run in order of time, if it has failed and is small. If shrinking has left it
+    /// large, the part that concerns the first anomaly.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sequence: Vec<SequenceRow>,
     /// A node's stderr output at the time of the first anomaly.
@@ -43,7 +44,7 @@ pub struct Evidence {
 pub struct SequenceRow {
     /// The time in nanoseconds since the start of the run.
     pub time: u64,
-    /// The number of the operation that the message belongs to, such as `3` or `7 final`.
+    /// The number of the operation that the message belongs to, such as `3` or `7 (final)`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub op: String,
     /// The sender. Empty unless the row is a message.

@@ -34,7 +34,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use workloads::event::RUN_FORMAT;
 
-use crate::document::{EnvironmentDocument, Evidence, VerdictDocument};
+use crate::document::{EnvironmentDocument, Evidence, SequenceRow, VerdictDocument};
 pub(crate) use create::RUN_FILES;
 pub use create::{IGNORE_FILE, IGNORE_TEXT, LATEST_LINK, create_unique_dir};
 pub use error::RunDirError;
@@ -274,6 +274,15 @@ impl RunDir {
     /// must have been flushed.
     pub fn collect_evidence(&self, query: &EvidenceQuery) -> Result<Evidence, RunDirError> {
         lookup::collect_evidence(self, query)
+    }
+
+    /// Returns the rows that concern the primary anomaly, for a run that is too large to be shown
+    /// whole. The result is empty if they are too many as well.
+    pub fn collect_excerpt(&self, query: &EvidenceQuery) -> Result<Vec<SequenceRow>, RunDirError> {
+        match &query.primary_anomaly {
+            Some(anomaly) => sequence::read_excerpt(self, anomaly, query.shows_message_ids),
+            None => Ok(Vec::new()),
+        }
     }
 
     /// Writes the verdict atomically. Call this after the history and the journal are complete.

@@ -79,7 +79,10 @@ fn all_puts_of_the_smallest_run_are_shown() {
     assert_eq!(rows(&run, "kv_put").len(), 3, "{run:#}");
     assert_eq!(run["reduction"].get("without_faults"), None);
     let page = env.stdout("cat runs/latest/report.html");
-    assert!(page.contains("The whole run."), "the page has no diagram");
+    assert!(
+        page.contains("Repeated messages share a row."),
+        "the page has no diagram"
+    );
 }
 
 #[test]

@@ -21,7 +21,7 @@ const LATE_NS: u64 = 50_000_000;
 
 /// Renders all rows of a small run.
 pub(super) fn render_whole_run(rows: &[SequenceRow]) -> Markup {
-    render_diagram("The whole run. Repeated messages share a row.", rows)
+    render_diagram("Time runs downward. Repeated messages share a row.", rows)
 }
 
 /// Renders the messages around an anomaly, or nothing if the trace has none.

@@ -176,8 +176,11 @@ fn render_cause_section(index: usize, cause: &ItemGroup<'_>, style: Style) -> St
     );
 
     let mut head = render_heading(&title, style);
-    // A difference from a transcript does not say which requirement it violates.
-    if !item.kind.is_empty() && item.title != item.id {
+    // Neither a difference from a transcript nor the traffic of a scenario says what was tested.
+    let has_sockets = item
+        .failed_run()
+        .is_some_and(|run| run.stats.links.is_some());
+    if (!item.kind.is_empty() || has_sockets) && item.title != item.id {
         head += &format_paragraph(&format!("Test: {}", item.title), 0, style.columns());
     }
     head += &format_paragraph(&item.note, 0, style.columns());

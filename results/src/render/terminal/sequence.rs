@@ -18,21 +18,17 @@ const WITNESS_MARK: char = '>';
 /// Renders `rows`. A `Grid` would give the messages and the outcomes a column each, and wrap far
 /// more of them.
 pub(super) fn render_sequence(rows: &[SequenceRow], style: Style) -> String {
-    let labels: Vec<[String; 3]> = rows.iter().map(to_labels).collect();
-    let widths = [0, 1, 2].map(|column| {
+    let labels: Vec<[String; 2]> = rows.iter().map(to_labels).collect();
+    let [time_width, route_width] = [0, 1].map(|column| {
         let texts = labels.iter().map(|label| display_width(&label[column]));
         texts.max().unwrap_or(0)
     });
 
     let mut text = String::new();
-    for (row, [time, op, route]) in rows.iter().zip(&labels) {
-        let [time_width, op_width, route_width] = widths;
+    for (row, [time, route]) in rows.iter().zip(&labels) {
         let gap = " ".repeat(COLUMN_GAP);
         let mark = if row.is_witness { WITNESS_MARK } else { ' ' };
         let mut head = format!("{mark} {time:>time_width$}{gap}");
-        if op_width > 0 {
-            head += &format!("{op:op_width$}{gap}");
-        }
         if !route.is_empty() {
             head += &format!("{route:route_width$}{gap}");
         }
@@ -47,19 +43,19 @@ pub(super) fn render_sequence(rows: &[SequenceRow], style: Style) -> String {
     text
 }
 
-/// Returns the time, the operation and the route of a row.
-fn to_labels(row: &SequenceRow) -> [String; 3] {
-    let op = match row.op.as_str() {
-        "" => String::new(),
-        number => format!("op {}", escape_control(number)),
-    };
+/// Returns the time and the route of a row.
+fn to_labels(row: &SequenceRow) -> [String; 2] {
     let route = escape_control(&row.route()).into_owned();
-    [format_seconds(row.time), op, route]
+    [format_seconds(row.time), route]
 }
 
 /// Wraps the text of a row. Its outcome follows in the same line if it fits.
 fn to_lines(row: &SequenceRow, width: usize) -> Vec<String> {
-    let mut lines = wrap(&row.text, width);
+    // A column for the operation would take its room from the messages between nodes.
+    let mut lines = match row.op.as_str() {
+        "" => wrap(&row.text, width),
+        op => wrap(&format!("op {op}: {}", row.text), width),
+    };
     if row.outcome.is_empty() {
         return lines;
     }

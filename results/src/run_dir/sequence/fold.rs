@@ -10,8 +10,10 @@ use crate::document::SequenceRow;
 
 /// The number of lines that fit on a screen together with the rest of a report.
 const SCREEN_LINES: usize = 22;
+/// The number of lines that are preferable to hiding messages without gaining a single screen.
+const MAX_COMPLETE_LINES: usize = 3 * SCREEN_LINES;
 /// The room for a message and its outcome in a line of 80 columns.
-const LINE_CHARS: usize = 50;
+const LINE_CHARS: usize = 55;
 /// Maximum number of rows. Beyond it, rows are omitted from the middle.
 const MAX_ROWS: usize = 48;
 /// The number of rows beyond which those that would be left say too little about the run.
@@ -35,10 +37,11 @@ enum Folding {
 
 /// Returns the rows for `steps`, or none if they are too many.
 pub(super) fn fold(steps: &[Step]) -> Vec<SequenceRow> {
-    let choices = Folding::VARIANTS.iter().map(|folding| folding.apply(steps));
-    // Of those that fit, the first wins.
-    let rows = choices.min_by_key(|rows| count_lines(rows).max(SCREEN_LINES));
-    let mut rows = rows.unwrap_or_default();
+    let complete = fold_least(steps, Folding::AcrossLinks);
+    let abridged = fold_least(steps, Folding::ByType);
+    let is_worthwhile =
+        count_lines(&abridged) <= SCREEN_LINES || count_lines(&complete) > MAX_COMPLETE_LINES;
+    let mut rows = if is_worthwhile { abridged } else { complete };
     if rows.len() > MAX_UNABRIDGED_ROWS {
         return Vec::new();
     }
@@ -54,6 +57,16 @@ pub(super) fn fold(steps: &[Step]) -> Vec<SequenceRow> {
         rows.splice(start..start + count, [gap]);
     }
     rows
+}
+
+/// Returns the rows of the first folding up to `strongest` that fits on a screen, or the fewest.
+fn fold_least(steps: &[Step], strongest: Folding) -> Vec<SequenceRow> {
+    let foldings = Folding::VARIANTS
+        .iter()
+        .filter(|folding| **folding <= strongest);
+    let choices = foldings.map(|folding| folding.apply(steps));
+    let rows = choices.min_by_key(|rows| count_lines(rows).max(SCREEN_LINES));
+    rows.unwrap_or_default()
 }
 
 fn count_lines(rows: &[SequenceRow]) -> usize {

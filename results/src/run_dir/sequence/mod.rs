@@ -4,8 +4,10 @@
 //! - `steps` makes one step of each message, late arrival and fault.
 //! - `fold` merges the steps that repeat.
 //! - `body` formats a message.
+//! - `excerpt` selects the part of a large run that concerns its failure.
 
 mod body;
+mod excerpt;
 mod exchanges;
 mod fold;
 mod steps;
@@ -31,6 +33,22 @@ pub(super) fn read(
     anomaly: &Anomaly,
     shows_ids: bool,
 ) -> Result<Vec<SequenceRow>, RunDirError> {
+    let events = read_events(dir, MAX_OPS)?;
+    Ok(to_rows(&events, anomaly, shows_ids))
+}
+
+/// Returns the rows that concern `anomaly` in a run that is not small, or none if they are many.
+pub(super) fn read_excerpt(
+    dir: &RunDir,
+    anomaly: &Anomaly,
+    shows_ids: bool,
+) -> Result<Vec<SequenceRow>, RunDirError> {
+    let events = read_events(dir, usize::MAX)?;
+    Ok(excerpt::to_rows(events, anomaly, shows_ids))
+}
+
+/// Returns the events of a run, or none if it exceeds a limit.
+fn read_events(dir: &RunDir, max_ops: usize) -> Result<Vec<Event>, RunDirError> {
     let mut events = Vec::new();
     let mut op_count = 0;
     let mut body_bytes = 0;
@@ -43,11 +61,11 @@ pub(super) fn read(
         }
 
         events.push(event);
-        if op_count > MAX_OPS || events.len() > MAX_EVENTS || body_bytes > MAX_BODY_BYTES {
+        if op_count > max_ops || events.len() > MAX_EVENTS || body_bytes > MAX_BODY_BYTES {
             return Ok(Vec::new());
         }
     }
-    Ok(to_rows(&events, anomaly, shows_ids))
+    Ok(events)
 }
 
 /// Returns the rows for `events`, or none if they would show no message.

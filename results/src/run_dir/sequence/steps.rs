@@ -245,15 +245,17 @@ impl<'a> Describer<'a> {
         };
 
         // The programs on sockets have roles, and their requests differ in more than a counter. So
-        // only the equal ones of one sender are folded.
+        // only the equal ones on one link are folded.
         let kind = if message.body.is_traffic {
-            format!("{} {}", row.src, row.text)
+            format!("{} {}", row.route(), row.text)
         } else {
             message.body.kind.clone()
         };
+        // The final requests are the same in every run, so they explain less than the others.
+        let may_fold = op.is_none_or(|op| op.is_final) && !row.is_witness;
         Step {
             position: moment.position,
-            kind: (op.is_none() && !row.is_witness).then_some(kind),
+            kind: may_fold.then_some(kind),
             row,
             ..Step::default()
         }
@@ -379,7 +381,7 @@ fn describe_fate(message: &Message<'_>) -> String {
             ) => reason.to_string(),
             Some(_) => "closed".to_owned(),
         },
-        ([], None) => "still in flight at the end".to_owned(),
+        ([], None) => "has not arrived by the end".to_owned(),
         ([delivery], _) if is_late(send, *delivery) => "delayed".to_owned(),
         ([_], _) => String::new(),
         (_, _) => "duplicated".to_owned(),
@@ -401,7 +403,7 @@ fn describe_op(op: &Invocation) -> String {
 }
 
 fn op_label(op: &Invocation) -> String {
-    let phase = if op.is_final { " final" } else { "" };
+    let phase = if op.is_final { " (final)" } else { "" };
     format!("{}{phase}", op.index + 1)
 }
 

@@ -67,7 +67,7 @@ impl TestRun {
             time_ns: time_ms * MS,
             process: 0,
             f,
-            key: None,
+            key: request.get("key").cloned(),
             value: Value::Null,
             node: node.to_owned(),
             message: Some(self.message_count + 1),
@@ -190,6 +190,46 @@ fn connection_that_breaks_later_is_shown_at_its_end() {
     500 n0 → n1, established connection, the link is cut
     900 1, c1 → n1, read, {"value":0}
     "#);
+}
+
+/// Ends `run` with `request` as the witness, and returns its excerpt.
+fn excerpt_of(mut run: TestRun, request: Value) -> String {
+    let mut anomaly = Anomaly::new(AnomalyKind::LostAdd, "wrong");
+    anomaly.ops.push(run.call(900, "n1", request, json!({})));
+    run.events.sort_by_key(Event::time_ns);
+    format_rows(&excerpt::to_rows(run.events, &anomaly, false))
+}
+
+#[test]
+fn excerpt_has_only_the_entries_of_the_failing_key() {
+    let mut run = TestRun::default();
+    for (time_ms, key) in [(0, "x"), (10, "y")] {
+        run.call(time_ms, "n0", json!({"type": "put", "key": key}), json!({}));
+    }
+    let map = json!({"type": "state", "map": {"x": 1, "y": 2}});
+    let list = json!({"type": "log", "pairs": [["y", 2], ["x", 1]]});
+    run.send(20, ["n0", "n1"], &map, &[]);
+    run.send(30, ["n0", "n1"], &list, &[]);
+    run.send(40, ["n0", "n1"], &json!({"type": "one", "key": "y"}), &[41]);
+
+    insta::assert_snapshot!(excerpt_of(run, json!({"type": "get", "key": "x"})), @r#"
+    0 (messages and entries about other keys than "x" are omitted)
+    0 1, c1 → n0, put {"key":"x"}, ok
+    20 n0 → n1, state {"map":{"x":1}}, dropped
+    30 n0 → n1, log {"pairs":[["x",1]]}, dropped
+    900 5, c1 → n1, get {"key":"x"}, ok
+    "#);
+}
+
+#[test]
+fn excerpt_without_a_key_starts_at_the_witness() {
+    let mut run = TestRun::default();
+    run.send(20, ["n0", "n1"], &count(1), &[21]);
+
+    insta::assert_snapshot!(excerpt_of(run, json!({"type": "read"})), @r"
+    0 (earlier events are omitted)
+    900 1, c1 → n1, read, ok
+    ");
 }
 
 proptest! {

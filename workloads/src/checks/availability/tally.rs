@@ -19,8 +19,8 @@ pub(super) struct RequestTally {
     total: u64,
     /// The number of failed requests and the first error, by error name.
     errors: BTreeMap<String, (u64, OpError)>,
-    /// The failed request that was sent first.
-    first_failure: Option<Operation>,
+    /// The failed requests that were sent first, in order. They are one more than the slack.
+    first_failures: Vec<Operation>,
 }
 
 impl RequestTally {
@@ -39,10 +39,9 @@ impl RequestTally {
             .entry(error.name.to_string())
             .or_insert_with(|| (0, error.clone()));
         *count += 1;
-        let is_earlier = |first: &Operation| op.invocation.index < first.invocation.index;
-        if self.first_failure.as_ref().is_none_or(is_earlier) {
-            self.first_failure = Some(op.clone());
-        }
+        self.first_failures.push(op.clone());
+        self.first_failures.sort_by_key(|op| op.invocation.index);
+        self.first_failures.truncate(SLACK as usize + 1);
     }
 
     /// Returns the number of requests.
@@ -106,7 +105,7 @@ impl RequestTally {
             .collect();
 
         let mut anomaly = Anomaly::new(AnomalyKind::Unavailable, headline);
-        if let Some(first) = &self.first_failure {
+        if let Some(first) = self.first_failures.first() {
             let request = &first.invocation;
             let error = first.completion.error.as_ref();
             anomaly.summary += &format!(
@@ -118,8 +117,10 @@ impl RequestTally {
                 request.time_ns as f64 / 1e9,
                 error.map_or("", |error| error.name.as_ref()),
             );
-            anomaly = anomaly.with_op(first);
         }
+        anomaly = self.first_failures.iter().fold(anomaly, Anomaly::with_op);
+        // A single failure on another node does not show that it is unavailable too.
+        anomaly.nodes.truncate(1);
         anomaly
     }
 }

@@ -134,7 +134,7 @@ fn single_unavailable_node_is_detected() {
         TestRun::from_name("lin-kv").check("write", |n| (n % 15 == 14).then_some(UNAVAILABLE));
     assert_eq!(result.anomalies.len(), 1);
     assert_eq!(result.anomalies[0].nodes, ["n2"]);
-    assert_eq!(result.anomalies[0].ops, [28], "the first failed request");
+    assert_eq!(result.anomalies[0].ops, [28, 58, 88], "the first failures");
 }
 
 #[test]

@@ -40,7 +40,7 @@ impl TrafficCondition {
     pub(crate) fn describe_absence(&self, scenario: &Scenario) -> String {
         let is_single_link = self.from.len() == 1 && self.to.len() == 1;
         if !is_single_link || self.request.is_some() {
-            return format!("No {self} crossed a link.");
+            return format!("No {self} was seen.");
         }
 
         let from = &self.from[0];
