@@ -127,6 +127,10 @@ impl<'a> TreeCopier<'a> {
                 symlink(&source, &target)?;
                 self.linked_dirs.push(source);
             } else if kind.is_dir() {
+                // A program may have left a link there, through which the copy would escape.
+                if target.is_symlink() {
+                    return Err(io::ErrorKind::AlreadyExists.into());
+                }
                 self.copy_dir(&source, &target)?;
             } else if kind.is_symlink() {
                 symlink(fs::read_link(&source)?, &target)?;
@@ -152,6 +156,19 @@ impl<'a> TreeCopier<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn copy_tree_writes_through_no_link() {
+        let dir = tempfile::tempdir().unwrap();
+        let [from, to, outside] = ["from", "to", "outside"].map(|name| dir.path().join(name));
+        for path in [&from.join("data/planted"), &to, &outside] {
+            fs::create_dir_all(path).unwrap();
+        }
+        symlink(&outside, to.join("data")).unwrap();
+
+        assert!(copy_tree(&from, &to).is_err());
+        assert!(!outside.join("planted").exists());
+    }
 
     #[test]
     fn copy_tree_keeps_empty_directories_and_their_modes() {

@@ -295,7 +295,6 @@ fn build_command(shared: &SharedState, node: usize) -> io::Result<Command> {
     let home = shared.home_dir(node);
     let directory = program.dir.as_ref().unwrap_or(&home);
     std::fs::create_dir_all(&home)?;
-    std::fs::create_dir_all(directory)?;
     let mut command = Command::new(&program.bin);
     command
         .args(program.all_args())

@@ -30,6 +30,7 @@ impl InitialFiles {
             for host in plan.layout.eligible_nodes(Fault::Wipe).unwrap_or_default() {
                 let copy = tempfile::tempdir()?;
                 copy_tree(work_dirs.directory(host), copy.path())?;
+                remove_entries(copy.path(), is_hidden)?;
                 by_host.insert(host, copy);
             }
         }
@@ -41,16 +42,21 @@ impl InitialFiles {
         let copy = self.by_host.get(&host).ok_or(io::ErrorKind::Unsupported)?;
 
         make_writable(dir);
-        for entry in fs::read_dir(dir)? {
-            let entry = entry?;
-            if !entry
-                .file_name()
-                .to_string_lossy()
-                .starts_with(HIDDEN_PREFIX)
-            {
-                remove_tree(&entry.path())?;
-            }
-        }
+        remove_entries(dir, |name| !is_hidden(name))?;
         copy_tree(copy.path(), dir)
     }
+}
+
+fn is_hidden(name: &str) -> bool {
+    name.starts_with(HIDDEN_PREFIX)
+}
+
+fn remove_entries(dir: &Path, is_removed: fn(&str) -> bool) -> io::Result<()> {
+    for entry in fs::read_dir(dir)? {
+        let entry = entry?;
+        if is_removed(&entry.file_name().to_string_lossy()) {
+            remove_tree(&entry.path())?;
+        }
+    }
+    Ok(())
 }
