@@ -122,7 +122,10 @@ pub(super) fn read_archive(path: &Path, visit: Visitor<'_>) -> io::Result<()> {
     file.by_ref().take(TAR_MAGIC_END).read_to_end(&mut head)?;
     file.rewind()?;
     match head[..] {
-        [b'P', b'K', ..] => read_zip(file, visit),
+        // A tar file starts with the name of its first entry, which may begin with the same letters.
+        [b'P', b'K', 3, 4, ..] | [b'P', b'K', 5, 6, ..] | [b'P', b'K', 7, 8, ..] => {
+            read_zip(file, visit)
+        }
         [0x1f, 0x8b, ..] => read_tar(&mut flate2::read::MultiGzDecoder::new(file), visit),
         _ if head.ends_with(b"ustar") => read_tar(&mut BufReader::new(file), visit),
         _ => Err(invalid_data(
