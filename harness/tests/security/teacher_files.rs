@@ -346,3 +346,27 @@ output = '{"src":"n2","dest":"n1","body":{"type":"ping_ok"}}'
     class.assert_points("amy", Some(1));
     class.assert_points("eve", Some(0));
 }
+
+#[test]
+fn crash_of_a_peer_shows_none_of_its_code() {
+    let course = require!(Course::new(&[]));
+    let item = r#"
+[[item]]
+id = "relay"
+kind = "transcript"
+nodes = ["n1", "n2"]
+peers.n2 = "peer/node.py"
+input = '{"src":"c1","dest":"n2","body":{"type":"hello","msg_id":1}}'
+output = '{"src":"n1","dest":"c1","body":{"type":"hello_ok"}}'
+"#;
+    course.write_suite(item);
+    let peer = format!("#!/usr/bin/python3\ninput()\nraise Exception('{CANARY}')");
+    course.write("peer/node.py", &peer);
+    course.command("chmod +x peer/node.py").capture();
+    write_student(&course, "eve", "input()");
+
+    let class = course.grade_class("");
+
+    class.assert_points("eve", Some(0));
+    assert!(!class.grade("eve").to_string().contains(CANARY));
+}

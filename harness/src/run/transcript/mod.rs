@@ -29,6 +29,7 @@ use super::host::Host;
 use crate::driver::virtual_time::Probes;
 use crate::driver::{NodeReport, RunSpec, StopHandle};
 use crate::prepare::scenario::StagedFiles;
+use crate::program::sandbox_policy::Trust;
 use crate::program::{Program, Settings};
 use crate::supervisor::cancellation::Cancellation;
 use crate::supervisor::{ClockMode, NodeLimits};
@@ -117,7 +118,11 @@ pub async fn run_transcript(
     let (output, end) = outcome.script.take().expect("the engine ran a transcript");
     let mut result = case.check(&output.lines);
     let (termination, node) = classify_end(case, end, cause.clone(), &nodes);
-    let stderr_tail = nodes[node].stderr_tail.clone();
+    // The stack trace of a peer quotes the teacher's code.
+    let is_private =
+        settings.trust() == Trust::Submission && case.peers.contains_key(&plan.layout.ids[node]);
+    let shown = (!is_private).then_some(&nodes[node]);
+    let stderr_tail = shown.map_or_else(Vec::new, |node| node.stderr_tail.clone());
     let case_outcome = note::CaseOutcome {
         settings,
         case,
@@ -159,7 +164,7 @@ pub async fn run_transcript(
         termination,
         anomaly,
         stderr_tail,
-        uncaught: nodes[node].uncaught.clone(),
+        uncaught: shown.and_then(|node| node.uncaught.clone()),
         elapsed: start_time.elapsed(),
     })
 }
