@@ -4,7 +4,7 @@
 //! It has another number, because some servers use their port for UDP too.
 
 use std::io;
-use std::net::{Ipv4Addr, UdpSocket};
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::ops::Range;
 use std::time::Duration;
 
@@ -72,8 +72,8 @@ impl PortReservation {
 }
 
 /// Waits until the connections of earlier programs occupy none of `fixed_ports`, and leave enough
-/// others. Gives up after [`MAX_LINGER`], because a port then belongs to a running program.
-pub(crate) async fn wait_for_ports(fixed_ports: &[u16]) {
+/// others. Returns false if that takes longer than [`MAX_LINGER`].
+pub(crate) async fn wait_for_ports(fixed_ports: &[u16]) -> bool {
     let are_available = || {
         let mut spare_ports = PORT_RANGE.filter(|port| is_free(*port));
         // Port 0 stands for any ephemeral port.
@@ -86,14 +86,17 @@ pub(crate) async fn wait_for_ports(fixed_ports: &[u16]) {
             wait_before_retry().await;
         }
     };
-    let _ = tokio::time::timeout(MAX_LINGER, wait).await;
+    tokio::time::timeout(MAX_LINGER, wait).await.is_ok()
 }
 
 /// Returns whether nothing occupies the port, even for a server that does not set `SO_REUSEADDR`.
 fn is_free(port: u16) -> bool {
-    let address = (Ipv4Addr::UNSPECIFIED, port).into();
-    let result = TcpSocket::new_v4().and_then(|socket| socket.bind(address));
-    !result.is_err_and(|error| error.kind() == io::ErrorKind::AddrInUse)
+    let is_taken = |socket: io::Result<TcpSocket>, address: SocketAddr| {
+        let result = socket.and_then(|socket| socket.bind(address));
+        result.is_err_and(|error| error.kind() == io::ErrorKind::AddrInUse)
+    };
+    !is_taken(TcpSocket::new_v4(), (Ipv4Addr::UNSPECIFIED, port).into())
+        && !is_taken(TcpSocket::new_v6(), (Ipv6Addr::UNSPECIFIED, port).into())
 }
 
 #[cfg(test)]

@@ -37,14 +37,11 @@ impl TimeBudget {
             for item in &request.suite.items {
                 if let ItemKind::Run(run) = &item.kind {
                     let count = run.seeds.expand(request.seed).len() as f64;
-                    self.extend(Duration::from_secs_f64(count * run.options.time_limit));
+                    let length = Duration::from_secs_f64(count * run.options.time_limit);
+                    self.limit = self.limit.saturating_add(length);
                 }
             }
         }
-    }
-
-    pub(super) fn extend(&mut self, length: Duration) {
-        self.limit = self.limit.saturating_add(length);
     }
 
     pub(super) fn is_used_up(&self) -> bool {

@@ -1,8 +1,5 @@
 //! Separates submissions from the course and from each other, where their sandbox does not.
 
-use std::time::{Duration, Instant};
-
-use results::Exit;
 use workloads::suite::ItemKind;
 
 use super::GradeTask;
@@ -10,9 +7,9 @@ use crate::driver::real_time::{MAX_LINGER, wait_for_ports};
 use crate::error::FatalError;
 use crate::grade::GradeRequest;
 use crate::os::deadline;
+use crate::prepare::{PrepareError, PrepareErrorKind};
 use crate::program::sandbox_policy::{Trust, WorkerAccess, file_modes, has_consent};
 use crate::run::store::DEFAULT_STORE_DIR;
-use crate::supervisor::cancellation::Cancellation;
 use crate::workers::Executor;
 
 /// Prepares the machine and `executor` for `tasks`, if they are submissions.
@@ -62,17 +59,14 @@ pub(super) fn isolate_submissions<S, P>(
 }
 
 /// Waits until an earlier submission's connections have released the ports that `request` needs.
-/// Only programs in real time use the network of the host. Returns the duration of the wait.
+/// Only programs in real time use the network of the host.
 ///
 /// # Errors
 ///
-/// Fails if a signal arrives.
-pub(super) async fn wait_for_network(
-    request: &GradeRequest,
-    stop: &mut Cancellation,
-) -> Result<Duration, FatalError> {
+/// Fails if they stay occupied, which is no fault of this submission.
+pub(super) async fn wait_for_network(request: &GradeRequest) -> Result<(), PrepareError> {
     if request.clock.is_virtual() {
-        return Ok(Duration::ZERO);
+        return Ok(());
     }
 
     let mut fixed_ports = Vec::new();
@@ -89,10 +83,13 @@ pub(super) async fn wait_for_network(
     }
 
     let _step = deadline::nested_step(MAX_LINGER);
-    #[expect(clippy::disallowed_methods, reason = "the wait is in real time")]
-    let start_time = Instant::now();
-    tokio::select! {
-        () = wait_for_ports(&fixed_ports) => Ok(start_time.elapsed()),
-        cause = stop.cancelled() => Err(FatalError::new(Exit::Terminated, cause.to_string())),
+    let are_free = wait_for_ports(&fixed_ports).await;
+    if are_free {
+        return Ok(());
     }
+    let message = "not run: another program on this machine occupies a port that the suite needs";
+    Err(PrepareError::new(
+        PrepareErrorKind::MachineOrProgram,
+        message,
+    ))
 }

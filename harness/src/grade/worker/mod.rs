@@ -145,17 +145,9 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
         let wall_limit = limits.wall_limit(0.0);
         deadline::start_step(wall_limit);
         let suite = self.suite.load(&executor.settings)?;
-        let mut budget = TimeBudget::start(limits, &self.target.build, self.spent);
+        let budget = TimeBudget::start(limits, &self.target.build, self.spent);
         let mut prepared = executor
             .block_on(async |stop, settings| self.prepare(&suite, &budget, stop, settings).await)?;
-        if let Ok(prepared) = &prepared
-            && self.trust == Trust::Submission
-        {
-            let waited = executor.block_on(async |stop, _| {
-                isolation::wait_for_network(&prepared.request, stop).await
-            })?;
-            budget.extend(waited);
-        }
 
         let document = match &mut prepared {
             Ok(prepared) => self.grade_prepared(&suite, prepared, budget, executor),
@@ -178,12 +170,18 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
         stop: &mut Cancellation,
         settings: &Settings,
     ) -> Result<Result<Prepared, PrepareError>, FatalError> {
-        let preparation = P::prepare(self, suite, stop.limits, settings);
-        tokio::select! {
-            prepared = tokio::time::timeout(budget.limit, preparation) => {
-                let prepared = prepared.unwrap_or_else(|_| Err(budget.to_error()));
-                Ok(PrepareError::check_lookups().and(prepared))
+        let limits = stop.limits;
+        let preparation = async {
+            let prepared = P::prepare(self, suite, limits, settings);
+            let prepared = tokio::time::timeout(budget.limit, prepared).await;
+            let prepared = prepared.unwrap_or_else(|_| Err(budget.to_error()))?;
+            if self.trust == Trust::Submission {
+                isolation::wait_for_network(&prepared.request).await?;
             }
+            Ok(prepared)
+        };
+        tokio::select! {
+            prepared = preparation => Ok(PrepareError::check_lookups().and(prepared)),
             cause = stop.cancelled() => Err(FatalError::new(Exit::Terminated, cause.to_string())),
         }
     }
