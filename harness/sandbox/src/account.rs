@@ -55,13 +55,14 @@ impl Drop for Impersonation {
     }
 }
 
-/// Kills all processes of `user` at once, so that none can escape by forking. No process may have
-/// the ID `spare`, and no thread may be impersonating `user`.
+/// Kills all processes of `user` at once, so that none can escape by forking, and removes its
+/// System V objects. No process may have the ID `spare`, and no thread may be impersonating `user`.
 ///
 /// # Errors
 /// Fails if no process can be started, or it cannot take these IDs.
 pub fn kill_processes(user: u32, spare: u32) -> io::Result<()> {
     assert!(user != 0 && spare != 0, "that would kill root's processes");
+    let objects = list_ipc_objects(user);
     let kill_all = || {
         // The effective ID lets it signal the user, who cannot signal it back.
         sys::set_user_ids(spare, user, spare)?;
@@ -69,6 +70,10 @@ pub fn kill_processes(user: u32, spare: u32) -> io::Result<()> {
         sys::capset([CapabilitySets::default(); 2])?;
         // It fails if there is no process.
         let _ = sys::kill(-1, libc::SIGKILL);
+        for &(control_call, id) in &objects {
+            // It fails if the object has vanished with its processes.
+            let _ = sys::remove_ipc_object(control_call, id);
+        }
         io::Result::Ok(())
     };
 
@@ -83,6 +88,29 @@ pub fn kill_processes(user: u32, spare: u32) -> io::Result<()> {
             "cannot kill the processes of user {user}"
         ))),
     }
+}
+
+/// Returns the System V objects of `user`, each as its control call and its ID.
+fn list_ipc_objects(user: u32) -> Vec<(libc::c_long, i32)> {
+    let mut objects = Vec::new();
+    for (name, control_call) in [
+        ("shm", libc::SYS_shmctl),
+        ("sem", libc::SYS_semctl),
+        ("msg", libc::SYS_msgctl),
+    ] {
+        let table = fs::read_to_string(format!("/proc/sysvipc/{name}")).unwrap_or_default();
+        let mut rows = table
+            .lines()
+            .map(|line| Vec::from_iter(line.split_whitespace()));
+        let head = rows.next().unwrap_or_default();
+        let Some(owner) = head.iter().position(|title| *title == "cuid") else {
+            continue;
+        };
+        for row in rows.filter(|row| row[owner].parse() == Ok(user)) {
+            objects.extend(row[1].parse().ok().map(|id| (control_call, id)));
+        }
+    }
+    objects
 }
 
 /// Gives the files of the user `from` in and below `path` to the user `to`. Follows no links, even

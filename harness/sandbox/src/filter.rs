@@ -162,6 +162,10 @@ fn enosys_rules(policy: &Policy, layers: Layers) -> Vec<DenyRule> {
         if !policy.is_traced {
             rules.extend(IPC_SYSCALLS.map(DenyRule::new));
         }
+        // Landlock does not keep a watch from reporting the names in a hidden directory.
+        if !policy.is_traced && policy.host_user.is_some() {
+            rules.push(DenyRule::new(libc::SYS_inotify_add_watch));
+        }
         rules.push(DenyRule::new(libc::SYS_mq_open));
         rules.push(DenyRule::new(libc::SYS_mq_unlink));
         // A process may access only its own limits, which have the PID 0.

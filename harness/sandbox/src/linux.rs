@@ -62,10 +62,8 @@ impl Sandbox {
             limits: Some(limits::ResourceLimits::new(policy, layers)),
             user: needs_user_namespace.then(UserNamespace::new),
             host_user: policy.host_user,
-            ignores_modes: match policy.host_user {
-                Some(_) => layers.isolates_files(),
-                None => !policy.obeys_modes,
-            },
+            ignores_modes: !policy.obeys_modes
+                && (policy.host_user.is_none() || layers.isolates_files()),
             ruleset: ruleset::Ruleset::for_program(policy, layers).map_err(io::Error::other)?,
             filters: filter::build_filters(policy, layers).map_err(io::Error::other)?,
             tmp_entries: denies_tmp.then(|| policy.view.tmp_entries()),

@@ -224,6 +224,13 @@ pub(crate) fn open_without_links(path: &CStr) -> io::Result<OwnedFd> {
     }
 }
 
+/// Removes a System V object with its control call: `shmctl`, `semctl` or `msgctl`.
+pub(crate) fn remove_ipc_object(control_call: c_long, id: c_int) -> io::Result<()> {
+    let command = libc::IPC_RMID;
+    // SAFETY: this command takes no pointer. It is 0, so it can fill every argument.
+    check_errno(unsafe { libc::syscall(control_call, id, command, command, command) }).map(drop)
+}
+
 /// Creates a directory.
 pub(crate) fn mkdir(path: &CStr, mode: libc::mode_t) -> io::Result<()> {
     // SAFETY: `path` is a C string.

@@ -70,6 +70,9 @@ pub struct Program {
     pub cluster_dir: Option<PathBuf>,
     /// Whether the program has no network although it has a `dir`.
     pub is_offline: bool,
+    /// Whether this is a build or a download.
+    #[serde(default)]
+    pub is_build: bool,
     /// The directory for the temporary files of a program that distrusts its project. It also
     /// follows no links in its provided directories, which could lead to its own files.
     pub private_dir: Option<PathBuf>,

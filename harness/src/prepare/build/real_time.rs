@@ -9,6 +9,7 @@ use workloads::event::ExitStatus;
 use super::command::{BuildCommand, CommandEnd, wall_limit_of_command};
 use super::error::CommandError;
 use crate::os::deadline;
+use crate::program::Program;
 use crate::program::sandbox_policy::host_user;
 use crate::supervisor::{NodeEvent, NodeEventKind, StderrLog, Supervisor, kill_strays};
 
@@ -27,8 +28,12 @@ pub(super) async fn run(command: &BuildCommand<'_>) -> Result<(), CommandError> 
 
     let (sender, mut events) = mpsc::channel(64);
     let mut stdout = command.open_log("stdout")?;
+    let program = Program {
+        is_build: true,
+        ..command.program.clone()
+    };
     let mut supervisor = Supervisor::new(
-        std::slice::from_ref(&command.program),
+        &[program],
         command.logs_dir,
         command.logs_dir,
         &[command.name.to_owned()],

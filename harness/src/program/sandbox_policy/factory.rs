@@ -160,18 +160,15 @@ impl SandboxFactory {
         file_modes::open_builds(&view, &self.settings)?;
         self.hand_over_files(node_dir)?;
 
-        // POSIX semaphores need `/dev/shm`, and a tracer gives each node a private one. The build
-        // of a submission does without, because it could open the files of every user there.
-        let is_confined_build = self.program.is_offline && self.settings.host_user().is_some();
         let policy = Policy {
             view,
             working_dir: directory,
             has_network: dir.is_some() && !self.is_traced && !self.program.is_offline,
-            has_shared_memory: !self.is_traced && !is_confined_build,
+            has_shared_memory: self.has_shared_memory(),
             is_traced: self.is_traced,
             is_unprivileged,
             host_user: self.settings.host_user().map(HostUser::ids),
-            obeys_modes: self.is_traced && self.tests_own_project(),
+            obeys_modes: self.obeys_modes(),
             has_plain_files: self.settings.trust().is_graded(),
             max_file_bytes: disk_limit_bytes(&self.settings),
             max_memory_bytes: if self.has_shadow_memory {
@@ -181,6 +178,23 @@ impl SandboxFactory {
             },
         };
         Sandbox::new(&policy, layers).map(Some)
+    }
+
+    /// Returns whether the program may use the host's `/dev/shm`, which POSIX semaphores need. A
+    /// tracer gives each node a private one instead, and the build of a submission does without.
+    fn has_shared_memory(&self) -> bool {
+        let is_confined_build = self.program.is_build && self.settings.host_user().is_some();
+        !self.is_traced && !is_confined_build
+    }
+
+    /// Returns whether the modes of files must restrict the program, although the harness is root.
+    fn obeys_modes(&self) -> bool {
+        let Some(user) = host_user::id(&self.settings) else {
+            return self.is_traced && self.tests_own_project();
+        };
+        // Only their modes protect the files of other programs in `/dev/shm`.
+        let is_own = |entry: fs::DirEntry| entry.metadata().is_ok_and(|file| file.uid() == user);
+        self.has_shared_memory() && !os::dir_entries("/dev/shm".as_ref()).all(is_own)
     }
 
     /// Returns whether the program is the test command of a project that the current user owns. It

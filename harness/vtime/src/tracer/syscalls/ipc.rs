@@ -3,6 +3,8 @@
 //! Every object is created without a key, and a node can name only its own. This isolates the nodes
 //! even where the sandbox cannot create an IPC namespace.
 
+use std::io;
+
 use libc::{IPC_CREAT, IPC_EXCL, IPC_PRIVATE, SYS_msgctl, SYS_semctl, SYS_shmctl};
 
 use super::{Syscall, SyscallAction, fail_with};
@@ -63,7 +65,14 @@ fn get(world: &mut World, call: &Syscall, control_call: i64, flags: i32) -> Sysc
             });
             SyscallAction::Return(index as i64)
         }
-        Some(error) => SyscallAction::Return(error),
+        Some(error) => {
+            // Without a namespace, any program on the host may have used up the kernel's objects.
+            if error == -i64::from(libc::ENOSPC) && world.nodes[node].init.is_none() {
+                let error = io::Error::from_raw_os_error(libc::ENOSPC);
+                world.failures.check_resources::<()>(Err(error));
+            }
+            SyscallAction::Return(error)
+        }
         None => fail_with(libc::EIO),
     }
 }
