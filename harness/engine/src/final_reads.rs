@@ -8,8 +8,10 @@
 //! over. See `docs/decisions/nodes-converge-in-silence.md`.
 
 use protocol::Service;
+use workloads::options::Liveness;
 use workloads::scenario::TaskPhase;
 
+use super::final_writes::FinalWrites;
 use super::phases::Phase;
 use super::{Engine, NS_PER_MS, TimeNs};
 use crate::plan::PlannedFault;
@@ -39,6 +41,17 @@ pub(super) struct FinalPass {
     is_after_silence: bool,
     /// Whether the replicas have converged before, and have since received the last updates.
     is_after_updates: bool,
+    /// Whether the final writes have been sent since this pass.
+    has_unread_writes: bool,
+}
+
+impl FinalPass {
+    pub(super) fn after_writes(self) -> Self {
+        Self {
+            has_unread_writes: true,
+            ..self
+        }
+    }
 }
 
 impl Engine<'_> {
@@ -57,7 +70,7 @@ impl Engine<'_> {
         Phase::Wait { next, at_ns }
     }
 
-    fn recovery_ns(&self) -> TimeNs {
+    pub(super) fn recovery_ns(&self) -> TimeNs {
         (self.plan.options.recovery * 1e9) as TimeNs
     }
 
@@ -194,9 +207,14 @@ impl Engine<'_> {
 
     fn phase_after_convergence(&self, pass: FinalPass) -> Phase {
         if pass.is_after_updates {
-            self.phase_after_final_reads()
+            return self.phase_after_final_reads();
+        }
+
+        let pass = FinalPass { round: 0, ..pass };
+        if self.plan.options.liveness == Some(Liveness::Any) {
+            Phase::Write(FinalWrites::new(pass, self.cx.now_ns))
         } else {
-            Phase::Update(FinalPass { round: 0, ..pass })
+            Phase::Update(pass)
         }
     }
 
@@ -215,7 +233,7 @@ impl Engine<'_> {
                 round: pass.round + 1,
                 ..pass
             })
-        } else if pass.round == 0 {
+        } else if pass.round == 0 && !pass.has_unread_writes {
             self.phase_after_final_reads()
         } else {
             self.start_recovery_period(FinalPass {

@@ -40,6 +40,7 @@ mod diagnose;
 mod disks;
 mod final_checks;
 mod final_reads;
+mod final_writes;
 mod ids;
 mod interface;
 mod lines;

@@ -8,6 +8,7 @@ use tracing::debug;
 use workloads::scenario::TaskPhase;
 
 use super::final_reads::FinalPass;
+use super::final_writes::FinalWrites;
 use super::servers::RESTART_DELAY_NS;
 use super::{Engine, NS_PER_MS, Output, TimeNs, Timer};
 use crate::plan::{PlannedFault, Trigger};
@@ -48,6 +49,8 @@ pub(super) enum Phase {
         /// The time at which the messages are released.
         until_ns: TimeNs,
     },
+    /// Clients write until one succeeds.
+    Write(FinalWrites),
     /// The replicas have converged after this pass. Clients send the last updates, in rounds.
     Update(FinalPass),
     /// Some processes get SIGTERM. The final tasks then run once, instead of with the final reads.
@@ -83,9 +86,11 @@ impl Phase {
             Self::Setup | Self::Ready { .. } => "setting up",
             Self::Main { .. } => "running",
             Self::Recovery => "healing",
-            Self::Final(_) | Self::Wait { .. } | Self::Hold { .. } | Self::Update(_) => {
-                "final reads"
-            }
+            Self::Final(_)
+            | Self::Wait { .. }
+            | Self::Hold { .. }
+            | Self::Write(_)
+            | Self::Update(_) => "final reads",
             Self::Checks { .. } | Self::Probation { .. } => "checking",
             Self::Shutdown => "stopping",
             Self::Done => "done",
@@ -96,7 +101,11 @@ impl Phase {
     fn is_final(self) -> bool {
         matches!(
             self,
-            Self::Final(_) | Self::Wait { .. } | Self::Hold { .. } | Self::Update(_)
+            Self::Final(_)
+                | Self::Wait { .. }
+                | Self::Hold { .. }
+                | Self::Write(_)
+                | Self::Update(_)
         )
     }
 
@@ -109,7 +118,9 @@ impl Phase {
             Self::Main { .. } => matches!(self, Self::Ready { .. }),
             Self::Recovery => matches!(self, Self::Main { .. }),
             Self::Final(_) | Self::Wait { .. } => self == Self::Recovery || self.is_final(),
-            Self::Hold { .. } | Self::Update(_) | Self::Shutdown => self.is_final(),
+            Self::Hold { .. } | Self::Write(_) | Self::Update(_) | Self::Shutdown => {
+                self.is_final()
+            }
             Self::Checks { .. } => {
                 self.is_final()
                     || matches!(
@@ -185,6 +196,7 @@ impl Engine<'_> {
             Phase::Hold { pass, until_ns } => {
                 (self.cx.now_ns >= until_ns).then(|| self.end_hold(pass))
             }
+            Phase::Write(writes) => self.advance_writes(writes),
             Phase::Update(pass) => self.advance_updates(pass),
             Phase::Shutdown => self.advance_shutdown().then(|| self.phase_after_workload()),
             Phase::Checks { .. } if self.final_checks.are_decided() => {
@@ -316,6 +328,7 @@ impl Engine<'_> {
                 self.cx.timers.schedule(at_ns, Timer::Phase);
             }
             Phase::Hold { until_ns, .. } => self.cx.timers.schedule(until_ns, Timer::Phase),
+            Phase::Write(writes) => self.cx.timers.schedule(writes.next_ns, Timer::Phase),
             Phase::Shutdown => self.start_shutdown(),
             Phase::Checks { .. } => {
                 self.record_stranded_servers();

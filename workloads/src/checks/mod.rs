@@ -24,7 +24,7 @@ use checker::Verdict;
 use checker::report::{CheckCategory, CheckResult};
 
 use crate::client::generator::RunSetup;
-use crate::event::{Event, ProblemCategory};
+use crate::event::{Event, Problem, ProblemCategory};
 use crate::monitor::Monitor;
 use crate::options::RunOptions;
 use crate::rules::RulesMonitor;
@@ -393,13 +393,20 @@ fn standard_checks(
     let crash = problems("crash", ProblemCategory::Crash);
     let progress = Box::new(progress::ProgressCheck::new(scenario, options));
     let start = problems("start", ProblemCategory::Start);
-    // Without a `protocol` check, a storm of datagrams would stop the run and fail nothing.
-    let crash_or_storm = Box::new(
-        problems::ProblemCheck::new("crash", ProblemCategory::Crash, layout).with_storms(),
-    );
+    let crash_or = |others| -> Box<dyn Monitor> {
+        let check = problems::ProblemCheck::new("crash", ProblemCategory::Crash, layout);
+        Box::new(check.with_others(others))
+    };
     match scenario.transport {
-        None => vec![start, crash_or_storm],
-        Some(Transport::Adapter) => vec![crash_or_storm, progress],
+        // Without a `protocol` check, a storm of datagrams would stop the run and fail nothing.
+        None => vec![start, crash_or(&[Problem::MessageStorm])],
+        // The `setup` check takes the problems of first starts, which leaves those of restarts.
+        Some(Transport::Adapter) => {
+            vec![
+                crash_or(&[Problem::MessageStorm, Problem::NeverReady]),
+                progress,
+            ]
+        }
         Some(_) if scenario.has_network() => vec![start, crash, protocol, progress],
         Some(_) => vec![protocol, crash, progress],
     }

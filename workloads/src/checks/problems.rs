@@ -23,8 +23,8 @@ const MAX_EVIDENCE: usize = 5;
 #[derive(Debug)]
 pub(super) struct ProblemLog {
     category: ProblemCategory,
-    /// Whether message storms count too.
-    has_storms: bool,
+    /// The problems of other categories that count too.
+    others: &'static [Problem],
     group_indices: BTreeMap<(Problem, String), usize>,
     groups: Vec<ProblemGroup>,
 }
@@ -40,7 +40,7 @@ impl ProblemLog {
     pub(super) fn new(category: ProblemCategory) -> Self {
         Self {
             category,
-            has_storms: false,
+            others: &[],
             group_indices: BTreeMap::new(),
             groups: Vec::new(),
         }
@@ -55,7 +55,7 @@ impl ProblemLog {
     }
 
     fn accepts(&self, problem: Problem) -> bool {
-        problem.category() == self.category || (self.has_storms && problem == Problem::MessageStorm)
+        problem.category() == self.category || self.others.contains(&problem)
     }
 
     fn add(&mut self, node: &str, time_ns: u64, event: &ProblemEvent) {
@@ -153,9 +153,9 @@ impl ProblemCheck {
         }
     }
 
-    /// Lets message storms fail this check too.
-    pub(super) fn with_storms(mut self) -> Self {
-        self.log.has_storms = true;
+    /// Lets problems of other categories fail this check too.
+    pub(super) fn with_others(mut self, others: &'static [Problem]) -> Self {
+        self.log.others = others;
         self
     }
 

@@ -37,6 +37,7 @@ pub(super) struct ProgressCheck {
     /// The final operations by node, and also by function if `liveness` requires each to succeed.
     final_by_node: BTreeMap<(String, String), FinalTally>,
     liveness: Option<Liveness>,
+    has_final_reads: bool,
     /// Whether `--without progress` was given. A run that tested nothing is then `unknown`.
     is_skipped: bool,
     any_fault: bool,
@@ -114,6 +115,7 @@ impl ProgressCheck {
             by_function: BTreeMap::new(),
             final_by_node: BTreeMap::new(),
             liveness: options.liveness,
+            has_final_reads: scenario.workload.has_final_reads(),
             is_skipped: !options.is_check_enabled(Self::NAME),
             any_fault: false,
             has_reduced_load: false,
@@ -138,7 +140,13 @@ impl ProgressCheck {
             return;
         }
 
-        let function = if self.liveness.is_some() {
+        // With `any`, a node may refuse the final writes. The final reads follow them, if there are any.
+        if self.liveness == Some(Liveness::Any) && !self.has_final_reads {
+            return;
+        }
+
+        let needs_write = matches!(self.liveness, Some(Liveness::All | Liveness::Majority));
+        let function = if needs_write {
             invocation.f.clone()
         } else {
             String::new()
@@ -148,9 +156,10 @@ impl ProgressCheck {
             .and_then(|error| error.code)
             .zip(self.availability.refusals.get(&invocation.f))
             .is_some_and(|(code, regular_codes)| regular_codes.contains(&code));
-        let counts_refusals = match self.liveness {
-            Some(_) => invocation.f == "read",
-            None => is_regular_refusal,
+        let counts_refusals = if needs_write {
+            invocation.f == "read"
+        } else {
+            is_regular_refusal
         };
         self.final_by_node
             .entry((invocation.node.clone(), function))

@@ -95,6 +95,15 @@ impl ProblemEvent {
                 let limit = seconds(*timeout_ms);
                 format!("{node} did not respond to {request} within {limit}.")
             }
+            Symptom::NoWrite {
+                waited_ms,
+                f,
+                error,
+            } => format!(
+                "No node accepted a write for {}, although all faults had healed. The last {f} on \
+                 {node} failed with {error}.",
+                seconds(*waited_ms)
+            ),
             Symptom::NoDirectory(dir) => format!(
                 "The directory `{dir}` for {node} does not exist. The path is relative to --dir."
             ),
@@ -119,7 +128,11 @@ impl ProblemEvent {
                 stage,
                 output,
             } => {
-                format!("{node} exited with {}. {output}", stage.describe_exit(exit))
+                let end = stage.describe_exit(exit);
+                match exit.describe_error() {
+                    Some(error) => format!("{error}. {node} exited with {end}."),
+                    None => format!("{node} exited with {end}. {output}"),
+                }
             }
             Symptom::NotListening {
                 timeout_ms,

@@ -78,6 +78,7 @@ problems! {
     NoSetupOk: Progress,
     EndlessLoop: Progress,
     InitRefused: Progress,
+    Stuck: Progress,
     NoProgram: Start,
     BuildFailed: Start,
     NeverReady: Start,

@@ -74,6 +74,12 @@ pub enum Symptom {
         msg_id: u64,
         reply_kind: String,
     },
+    /// No node has accepted a write after the faults. The last one had this function and error.
+    NoWrite {
+        waited_ms: u64,
+        f: String,
+        error: String,
+    },
     /// This directory of a process does not exist.
     NoDirectory(String),
     /// A command failed that builds the program, or that prepares the node's directory.

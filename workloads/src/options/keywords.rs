@@ -56,6 +56,8 @@ keyword_enum! {
         All,
         /// Only a majority is healed. The other nodes stay paused, killed or cut off.
         Majority,
+        /// All faults are healed, but one node that accepts a write is enough, as with a primary.
+        Any,
     }
 }
 

@@ -216,6 +216,12 @@ impl Default for RunOptions {
 }
 
 impl RunOptions {
+    /// Returns whether each healthy node must accept a write at the end of the run.
+    #[must_use]
+    pub fn needs_write_on_each_node(&self) -> bool {
+        matches!(self.liveness, Some(Liveness::All | Liveness::Majority))
+    }
+
     /// Returns the mean time between random faults, in seconds. It is at most a quarter of the run.
     #[must_use]
     pub fn effective_nemesis_interval(&self) -> f64 {

@@ -158,6 +158,11 @@ impl Workload {
         self.operations.init.is_some()
     }
 
+    /// Returns whether a run ends with reads.
+    pub(crate) fn has_final_reads(&self) -> bool {
+        self.custom_generator.is_some() || self.operations.has_final_ops()
+    }
+
     /// Returns whether a client can choose freely between read-only operations and updates.
     pub(crate) fn has_adjustable_reads(&self) -> bool {
         self.custom_generator.is_none() && self.operations.has_independent_reads_and_updates()
@@ -293,7 +298,8 @@ pub struct AvailabilityRule {
 
 impl AvailabilityRule {
     /// Returns whether an operation succeeded or was legitimately refused.
-    pub(crate) fn is_completed(&self, op: &Operation) -> bool {
+    #[must_use]
+    pub fn is_completed(&self, op: &Operation) -> bool {
         let Some(error) = &op.completion.error else {
             return true;
         };

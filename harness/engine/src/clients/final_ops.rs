@@ -1,5 +1,7 @@
 //! The operations of the final phase.
 
+use checker::history::Operation;
+use protocol::error_code::TXN_CONFLICT;
 use workloads::GeneratedOp;
 
 use super::Clients;
@@ -55,7 +57,7 @@ impl Clients<'_> {
     /// Returns whether each pass starts with a round of updates. With `liveness`, a cluster may be
     /// able to serve reads and still never commit again. Replicas that must converge get one round.
     pub(crate) fn updates_in_every_pass(&self, cx: &Context<'_>) -> bool {
-        cx.plan.options.liveness.is_some() && !self.workload.converges_without_reads()
+        cx.plan.options.needs_write_on_each_node() && !self.workload.converges_without_reads()
     }
 
     fn next_final_op(
@@ -85,7 +87,7 @@ impl Clients<'_> {
     ) -> bool {
         // Replicas may converge once by luck, and then stop replicating.
         let tests_liveness =
-            cx.plan.options.liveness.is_some() && self.workload.converges_without_reads();
+            cx.plan.options.needs_write_on_each_node() && self.workload.converges_without_reads();
 
         let mut has_ops = false;
         for client in self.ids() {
@@ -101,6 +103,41 @@ impl Clients<'_> {
             }
         }
         has_ops
+    }
+
+    /// Invokes an update on each node that can be expected to work. Returns false if there is none.
+    pub(crate) fn invoke_writes(&mut self, cx: &mut Context<'_>, nodes: &[Node]) -> bool {
+        self.has_served_final_op = false;
+
+        let mut has_ops = false;
+        for client in self.ids() {
+            if !nodes[self.all[client.0].node].is_dead()
+                && let Some(op) = self.draw_nonzero_update(cx, client)
+            {
+                self.invoke(cx, nodes, client, op, true);
+                has_ops = true;
+            }
+        }
+        has_ops
+    }
+
+    /// Returns whether a node has served one of the operations of [`Self::invoke_writes`].
+    pub(crate) fn has_served_write(&self) -> bool {
+        self.has_served_final_op
+    }
+
+    /// Returns the last final operation that was not served, with its node.
+    pub(crate) fn last_final_failure(&self) -> Option<&(usize, Operation)> {
+        self.last_final_failure.as_ref()
+    }
+
+    pub(super) fn record_final_result(&mut self, node: usize, op: &Operation) {
+        let code = op.completion.error.as_ref().and_then(|error| error.code);
+        if self.workload.availability.is_completed(op) && code != Some(TXN_CONFLICT) {
+            self.has_served_final_op = true;
+        } else {
+            self.last_final_failure = Some((node, op.clone()));
+        }
     }
 
     /// Returns an update whose value is not 0, which would leave a counter nothing to replicate.

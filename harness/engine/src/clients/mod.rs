@@ -18,7 +18,7 @@ mod scripted;
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use checker::history::Invocation;
+use checker::history::{Invocation, Operation};
 use hardware::socket::ConnectionId;
 use workloads::random::{RandomStream, Seed};
 use workloads::scenario::{ClientSpec, Role, Scenario, ScriptedRequest};
@@ -73,6 +73,8 @@ pub(super) struct Clients<'a> {
     op_count: u64,
     /// Number of operations in the latest pass of final reads that got no response.
     unanswered_final_ops: u64,
+    has_served_final_op: bool,
+    last_final_failure: Option<(usize, Operation)>,
     omitted_fields: field_encoding::OmittedFields,
     actions: VecDeque<ClientAction>,
 }
@@ -186,6 +188,8 @@ impl<'a> Clients<'a> {
             }),
             op_count: 0,
             unanswered_final_ops: 0,
+            has_served_final_op: false,
+            last_final_failure: None,
             omitted_fields: field_encoding::OmittedFields::default(),
             actions: VecDeque::new(),
         }
@@ -421,6 +425,9 @@ impl<'a> Clients<'a> {
             };
             self.actions
                 .push_back(ClientAction::AdapterResult(client, result));
+        }
+        if op.invocation.is_final {
+            self.record_final_result(self.all[client.0].node, &op);
         }
         cx.emit(Event::Complete(Box::new(op)));
         self.schedule_next_op(cx, nodes, client);

@@ -122,7 +122,7 @@ pub enum PlanError {
     /// `--liveness` was requested for a workload that cannot take a write in its final phase.
     #[error(
         "--liveness requires a linearizable workload, such as lin-kv or raft. `all` also works \
-         with counters and sets"
+         with counters and sets, and `any` with every workload"
     )]
     LivenessWithoutLinearizability,
     /// A scenario whose nodes need their own addresses was to run in real time.
@@ -283,7 +283,10 @@ fn validate_options(options: &RunOptions) -> Result<&Scenario, PlanError> {
     let workload = &scenario.workload;
     let can_converge =
         options.liveness == Some(Liveness::All) && workload.converges_without_reads();
-    if options.liveness.is_some() && workload.linearizable_guarantee().is_none() && !can_converge {
+    if options.needs_write_on_each_node()
+        && workload.linearizable_guarantee().is_none()
+        && !can_converge
+    {
         return Err(PlanError::LivenessWithoutLinearizability);
     }
 

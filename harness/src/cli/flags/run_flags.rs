@@ -64,8 +64,8 @@ pub(crate) struct RunFlags {
     #[arg(allow_negative_numbers = true)]
     nemesis_interval: Option<f64>,
 
-    /// Require a successful write on every node at the end (all), or leave a minority broken and
-    /// require one on the others (majority).
+    /// Require a successful write at the end on one node (any) or on every node (all), or leave a
+    /// minority broken and require one on the others (majority).
     #[arg(long, value_name = "NODES")]
     liveness: Option<Liveness>,
 

@@ -10,6 +10,7 @@ mod faults;
 mod outcomes;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use checker::Verdict;
 use checker::formatting::{format_list, pluralize};
@@ -41,6 +42,10 @@ pub(super) struct AdapterMonitor {
     /// The first problem of an adapter, or of a server before the cluster formed.
     failure: Option<String>,
     has_formed: bool,
+    /// Whether a fault has started since then. Later errors may be the server's.
+    has_faults: bool,
+    /// The processes that have been started again after a fault.
+    restarted: BTreeSet<Arc<str>>,
     outcomes: Outcomes,
     op_times: OpTimes,
     leaders: Vec<String>,
@@ -65,6 +70,8 @@ impl AdapterMonitor {
             responder_data_ns: None,
             failure: None,
             has_formed: false,
+            has_faults: false,
+            restarted: BTreeSet::new(),
             outcomes: Outcomes::new(scenario),
             op_times: OpTimes::default(),
             leaders: Vec::new(),
@@ -79,14 +86,16 @@ impl AdapterMonitor {
             Event::Complete(op) => {
                 let is_healthy = self.op_times.on_complete(op, faults);
                 let has_server_data = self.responder_data_ns > Some(op.invocation.time_ns);
-                self.outcomes.record(op, is_healthy, has_server_data);
+                let is_early = is_healthy && !self.has_faults;
+                self.outcomes.record(op, is_early, has_server_data);
             }
 
             Event::Message(message) if message.kind == MessageEventKind::Deliver => {
                 self.on_delivery(message);
             }
             Event::Node(node) => return self.on_node_event(node),
-            Event::Invoke(_) | Event::Fault(_) | Event::Message(_) => {}
+            Event::Fault(_) => self.has_faults |= self.has_formed,
+            Event::Invoke(_) | Event::Message(_) => {}
         }
         true
     }
@@ -110,13 +119,18 @@ impl AdapterMonitor {
     fn on_node_event(&mut self, event: &NodeEvent) -> bool {
         match &event.kind {
             NodeEventKind::Ready => self.has_formed = true,
+            NodeEventKind::Starting(2..) if self.has_faults => {
+                self.restarted.insert(event.node.clone());
+            }
             NodeEventKind::Leader => self.leaders.push(event.node.to_string()),
             NodeEventKind::Replaced => self.replacements += 1,
             NodeEventKind::Problem(occurrence) => {
                 let category = occurrence.problem.category();
                 let is_adapter = self.last_data_ns.contains_key(&*event.node);
                 let is_adapter_failure = is_adapter && category != ProblemCategory::Note;
-                if category == ProblemCategory::Start || is_adapter_failure {
+                let has_never_started =
+                    category == ProblemCategory::Start && !self.restarted.contains(&event.node);
+                if has_never_started || is_adapter_failure {
                     let text = occurrence.describe_with_hint(&event.node, event.time_ns);
                     self.failure.get_or_insert(text);
                     return false;

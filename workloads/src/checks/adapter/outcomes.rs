@@ -20,8 +20,8 @@ const MAX_ERROR_TEXTS: usize = 100;
 pub(super) struct Outcomes {
     required: Vec<RequiredOp>,
     by_function: BTreeMap<String, Tally>,
-    /// The errors that occurred at healthy nodes before the final phase.
-    healthy_errors: BTreeSet<String>,
+    /// The errors that occurred before the first fault and the final phase.
+    early_errors: BTreeSet<String>,
     /// For each node, the error of its last final operation, unless the server responded to it.
     final_errors: BTreeMap<String, Option<String>>,
     /// Whether any request had a number.
@@ -42,10 +42,10 @@ struct Tally {
     /// Operations that succeeded, or were refused because of the data.
     answered: u64,
     declined: u64,
-    /// Operations at a healthy node.
-    healthy: u64,
-    /// Operations at a healthy node whose outcome is unknown.
-    healthy_uncertain: u64,
+    /// Operations that ended before the first fault.
+    early: u64,
+    /// Those of them whose outcome is unknown.
+    early_uncertain: u64,
     /// The number of times that each unexpected error occurred.
     errors: BTreeMap<String, u64>,
 }
@@ -92,7 +92,7 @@ impl Outcomes {
         Self {
             required: scenario.required_functions(),
             by_function: BTreeMap::new(),
-            healthy_errors: BTreeSet::new(),
+            early_errors: BTreeSet::new(),
             final_errors: BTreeMap::new(),
             has_sent_number: false,
             has_sent_numeric_string: false,
@@ -100,9 +100,9 @@ impl Outcomes {
         }
     }
 
-    /// Records an operation. `is_healthy` is whether no fault affected its node, and
+    /// Records an operation. `is_early` is whether it ended before the first fault, and
     /// `has_server_data` whether its adapter received data from a server while it was pending.
-    pub(super) fn record(&mut self, op: &Operation, is_healthy: bool, has_server_data: bool) {
+    pub(super) fn record(&mut self, op: &Operation, is_early: bool, has_server_data: bool) {
         let invocation = &op.invocation;
         self.has_sent_number |= find_leaf(&invocation.value, Value::is_number).is_some();
         // Later requests may repeat a string that the adapter has returned.
@@ -114,15 +114,15 @@ impl Outcomes {
         }
 
         let tally = self.by_function.entry(invocation.f.clone()).or_default();
-        tally.count(op, is_healthy, has_server_data);
+        tally.count(op, is_early, has_server_data);
 
         let error = unexpected_error(op);
         if let Some(text) = &error
             && (tally.errors.len() < MAX_ERROR_TEXTS || tally.errors.contains_key(text))
         {
             *tally.errors.entry(text.clone()).or_default() += 1;
-            if is_healthy && !invocation.is_final {
-                self.healthy_errors.insert(text.clone());
+            if is_early && !invocation.is_final {
+                self.early_errors.insert(text.clone());
             }
         }
 
@@ -155,9 +155,9 @@ impl Outcomes {
             .final_errors
             .values()
             .flatten()
-            .find(|error| self.healthy_errors.contains(*error))?;
+            .find(|error| self.early_errors.contains(*error))?;
         Some(format!(
-            "the final requests kept failing with an error that also occurred without a fault. \
+            "the final requests kept failing with an error that also occurred before any fault. \
              Check the adapter. The error is: {error}"
         ))
     }
@@ -192,7 +192,7 @@ impl Outcomes {
 
 impl Tally {
     /// Counts the outcome of an operation. See [`Outcomes::record`] for the flags.
-    fn count(&mut self, op: &Operation, is_healthy: bool, has_server_data: bool) {
+    fn count(&mut self, op: &Operation, is_early: bool, has_server_data: bool) {
         self.total += 1;
         if op.is_ok() {
             self.ok += 1;
@@ -209,34 +209,31 @@ impl Tally {
         if error.is_some_and(|error| error.code == Some(NOT_SUPPORTED)) {
             self.declined += 1;
         }
-        if is_healthy {
-            self.healthy += 1;
+        if is_early {
+            self.early += 1;
             if error.is_some_and(is_uncertain) {
-                self.healthy_uncertain += 1;
+                self.early_uncertain += 1;
             }
         }
     }
 
     fn find_mistake(&self, f: &str, is_required: bool) -> Option<String> {
-        let healthy = self.healthy;
-        let uncertain = self.healthy_uncertain;
-        if uncertain >= MIN_EVIDENCE && 2 * uncertain > healthy {
+        let early = self.early;
+        let uncertain = self.early_uncertain;
+        if uncertain >= MIN_EVIDENCE && 2 * uncertain > early {
             let error = most_frequent_error(&[self]);
             return Some(format!(
-                "{uncertain} of {healthy} {f} requests had an unknown outcome with no fault \
+                "{uncertain} of {early} {f} requests had an unknown outcome with no fault \
                  active. Check the adapter.{error}"
             ));
         }
 
         let never_works = self.answered + self.declined == 0 && self.total >= MIN_EVIDENCE;
-        if never_works || (is_required && self.ok == 0) {
-            let suspect = if healthy > 0 {
-                "the adapter"
-            } else {
-                "the faults and the adapter"
-            };
+        if early > 0 && (never_works || (is_required && self.ok == 0)) {
             let error = most_frequent_error(&[self]);
-            return Some(format!("no {f} request succeeded. Check {suspect}.{error}"));
+            return Some(format!(
+                "no {f} request succeeded. Check the adapter.{error}"
+            ));
         }
 
         let mostly_skips_server = 10 * self.ok_without_server > 9 * self.ok;

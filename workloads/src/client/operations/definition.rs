@@ -193,6 +193,11 @@ impl Operations {
             && ops().any(|op| !op.is_read_only)
     }
 
+    /// Returns whether any operation is sent in the final phase.
+    pub(crate) fn has_final_ops(&self) -> bool {
+        self.ops.iter().any(|op| op.final_mode != FinalMode::Skip)
+    }
+
     /// Returns whether a request draws from the `key_count` keys.
     pub(crate) fn draws_keys(&self) -> bool {
         self.ops
