@@ -98,7 +98,7 @@ impl Task for RunTask {
 
         if is_unexpected && run.replayable && !record.flaky && self.known_failures.is_new(&record) {
             let questions = Questions {
-                needs_faults: self.work_s.is_none(),
+                needs_faults: self.record.injection.is_none(),
                 is_only_late: self.has_own_recovery,
             };
             let request = self.to_request(RunLocation::Exact(dir.clone()));

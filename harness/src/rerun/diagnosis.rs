@@ -21,7 +21,7 @@ const MAX_RUNS: u32 = 8;
 /// The further questions that reruns should answer.
 #[derive(Clone, Copy)]
 pub(crate) struct Questions {
-    /// Whether the failure needs any fault. A baseline may have shown that already.
+    /// Whether the failure needs any fault. For a run with the load of the baseline, that is known.
     pub(crate) needs_faults: bool,
     /// Whether the programs recover after the user's deadline.
     pub(crate) is_only_late: bool,

@@ -4,12 +4,13 @@
 //! - `parse` reads the campaign file, and `matrix` expands its `[[run]]` tables.
 //! - `controls` adds the known-good and known-bad programs that serve as a self-check.
 //! - `plan` defines the runs, and `deadlines` gives them time to recover.
-//! - `swarm`, `search` and `sweep` draw their options, based on `calibration` and `profile`.
+//! - `swarm`, `search`, `sweep` and `harsh` draw their options, based on `calibration` and `profile`.
 //! - `schedule` decides their order, which does not affect their results.
 
 mod calibration;
 mod controls;
 mod deadlines;
+mod harsh;
 mod matrix;
 mod parse;
 mod plan;

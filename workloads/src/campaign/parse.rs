@@ -14,7 +14,7 @@ use super::{Timing, swarm};
 use crate::loader::registry::{canonical_workload_name, workload_by_name};
 use crate::loader::scenarios::{ScenarioResolver, resolve_scenario, scenario_of};
 use crate::options::duration::Minutes;
-use crate::options::{MIN_POSITIVE, RunOptions, unknown_name_message};
+use crate::options::{Liveness, MIN_POSITIVE, RunOptions, unknown_name_message};
 use crate::random::Seed;
 use crate::syntax::toml_file::{FileErrors, TableCursor, TomlFile, strict_schema};
 
@@ -304,6 +304,7 @@ impl CampaignSection {
         let has_own_recovery = matrix.0.contains_key("recovery")
             || scenario.option_keys().iter().any(|key| key == "recovery");
 
+        let generates_ops = scenario.transport.is_some() && !scenario.is_scripted();
         let varies_by_default = self.minutes.is_some() && self.swarm.unwrap_or(true);
         let mut fixed_options = None;
         if self.vary.unwrap_or(varies_by_default) {
@@ -321,6 +322,9 @@ impl CampaignSection {
                 keys.insert("explore".to_owned());
             } else if !keys.contains("nemesis") && options.nemesis.is_empty() {
                 options.nemesis = swarm::default_faults(scenario, options.node_count);
+            }
+            if generates_ops {
+                options.liveness.get_or_insert(Liveness::Any);
             }
             fixed_options = Some(keys);
         }

@@ -205,7 +205,7 @@ impl MatrixCell {
         let nominal = options.overriding(&drawn, &is_fixed);
         let mut adapted = self.timing.apply(&nominal, is_fixed);
         if scenario.workload.linearizable_guarantee().is_none() {
-            adapted.liveness = None;
+            adapted.liveness = self.options.liveness;
         }
         if adapted.node_count <= 1 {
             adapted.nemesis.retain(|fault| fault.targets_nodes());

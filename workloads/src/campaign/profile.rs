@@ -15,6 +15,9 @@ const OUTAGE_TIME_SLICES: f64 = 30_000.0;
 /// The range of the longest outage. Even a busy program gets one that outlasts an election.
 const MAX_OUTAGE_S: (f64, f64) = (15.0, 240.0);
 
+/// The work that the heaviest load may cause. This takes up to a minute of CPU time.
+const LOAD_TIME_SLICES: f64 = 1_000_000.0;
+
 const MAX_LISTED_TIMEOUTS: usize = 6;
 
 /// The observations of one run. They do not depend on the speed of the machine, so all shards of
@@ -49,12 +52,29 @@ impl Profile {
         }
     }
 
+    /// Returns whether any node has synced a file.
+    pub(super) fn has_syncs(&self) -> bool {
+        self.event_counts
+            .keys()
+            .any(|event| event.contains(": sync "))
+    }
+
     /// Returns the longest outage that is worth its CPU time.
     pub(super) fn max_outage_s(&self) -> f64 {
         let (lowest_s, highest_s) = MAX_OUTAGE_S;
         (OUTAGE_TIME_SLICES / self.time_slices_per_s)
             .clamp(lowest_s, highest_s)
             .round()
+    }
+
+    /// Returns the length of the longest run that is worth its CPU time.
+    pub(super) fn max_run_s(&self) -> f64 {
+        4.0 * self.max_outage_s()
+    }
+
+    /// Returns the seconds of the usual load whose operations one run can afford.
+    pub(super) fn max_load_s(&self) -> f64 {
+        LOAD_TIME_SLICES / self.time_slices_per_s
     }
 }
 

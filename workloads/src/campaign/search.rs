@@ -1,5 +1,5 @@
-//! The search for bugs in servers, stores and applications. It begins with each single fault of
-//! `sweep`. Four kinds of run then take turns:
+//! The search for bugs in servers, stores and applications. Simple runs alternate with those of
+//! `harsh`. They begin with each single fault of `sweep`, and four kinds then take turns:
 //!
 //! - One fault that is repeated on one role.
 //! - Faults just after an event, such as a rename (Gao et al., *Coverage Guided Fault Injection for
@@ -21,6 +21,9 @@ use crate::random::{RandomStream, Seed};
 use crate::workload::scenario::{Layout, Scenario, TaskPhase, Transport};
 
 const KINDS_OF_RUN: usize = 4;
+/// One in this many runs is harsh, for a cluster and for a single node.
+const CLUSTER_HARSH_PERIOD: u32 = 2;
+const SINGLE_NODE_HARSH_PERIOD: u32 = 4;
 
 /// A fault just after an event.
 #[derive(Clone, Copy)]
@@ -89,6 +92,33 @@ impl<'a> Search<'a> {
     /// Returns the run with this `number`.
     pub(super) fn draw(&self, number: u32) -> Draw {
         let seed = self.seed.nth(number.into());
+        let mut draw = match self.harsh_period() {
+            Some(period) if number % period == period - 1 => self
+                .keep_fixed(&self.draw_harsh(number / period, seed))
+                .into(),
+            Some(period) => self.draw_simple(number - number / period, seed),
+            None => self.draw_simple(number, seed),
+        };
+
+        // The verdict is known from the first violation on.
+        draw.options.stop_on_violation |= !self.cell.is_fixed("stop_on_violation");
+        draw
+    }
+
+    /// Returns the number of runs of which one is harsh. The user's own tests get none, because
+    /// they may give up after a long outage, and decide their own load.
+    fn harsh_period(&self) -> Option<u32> {
+        if self.layout.transport.is_none() || self.scenario.is_scripted() {
+            None
+        } else if self.cell.options.node_count > 1 {
+            Some(CLUSTER_HARSH_PERIOD)
+        } else {
+            Some(SINGLE_NODE_HARSH_PERIOD)
+        }
+    }
+
+    /// Returns the simple run with this `number`.
+    fn draw_simple(&self, number: u32, seed: Seed) -> Draw {
         let random = &mut seed.stream("search");
         let (repeated, single): (Vec<_>, Vec<_>) = self
             .injections()

@@ -224,7 +224,11 @@ impl Search<'_> {
         for slot in 0..count {
             // The work of another seed may end a little earlier.
             let at_s = slot_s * (slot as f64 + 0.05 + 0.85 * random.next_f64());
-            tables.push(self.fault_table(injection.fault, target, round(at_s), round(for_s)));
+            let mut table = self.fault_table(injection.fault, target, round(at_s), round(for_s));
+            if is_first && injection.fault.loses_unsynced_data() && self.profile.has_syncs() {
+                table.insert("at_sync".to_owned(), true.into());
+            }
+            tables.push(table);
         }
         self.with_tables(options, tables)
     }

@@ -88,8 +88,9 @@ impl SelfReports {
         }
     }
 
+    /// A failed assertion stops neither its program nor the run, or it would hide all later ones.
     pub(super) fn is_violated(&self) -> bool {
-        !self.violations.is_empty() || !self.defects.is_empty()
+        !self.defects.is_empty()
     }
 
     /// Adds the results to `checks`. A failure comes first, because it is close to the cause of the

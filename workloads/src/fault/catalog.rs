@@ -301,7 +301,7 @@ const POWER: FaultDefinition = FaultDefinition {
     by_hand: "keep the data on an ext4 image (`mount -o loop`), kill the process, copy the \
         image while it is mounted, and start from the copy",
     scope: FaultScope::Nodes,
-    parameter_keys: &[],
+    parameter_keys: &["at_sync"],
     virtual_time: Some(VirtualTimeNeed {
         feature: "Power loss",
         remedy: "Use `--nemesis kill` instead",

@@ -8,6 +8,9 @@ use workloads::scenario::{
 
 use super::{Plan, PlanError, PlannedFault, Trigger, Until};
 
+/// The time after which a fault with `at_sync` starts without a sync.
+const MAX_SYNC_WAIT_NS: u64 = 1_000_000_000;
+
 impl Plan {
     /// Returns the faults of the `[[fault]]` tables: one for each link and repetition.
     pub(super) fn scheduled_faults(
@@ -30,7 +33,7 @@ impl Plan {
     /// Returns the times after its trigger at which a fault starts, in seconds.
     fn start_times(&self, fault: &ScheduledFault) -> Vec<f64> {
         let first_s = match fault.start {
-            FaultStart::Seconds(at_s) => at_s,
+            FaultStart::Seconds(at_s) | FaultStart::Sync(at_s) => at_s,
             FaultStart::Boot | FaultStart::Responses(_) | FaultStart::Task(_) => 0.0,
         };
 
@@ -57,6 +60,10 @@ impl Plan {
                 Trigger::Task(self.layout.find_task(name).expect("the name was validated"))
             }
             FaultStart::Seconds(_) => Trigger::MainPhase,
+            FaultStart::Sync(_) => Trigger::Sync {
+                number: 1,
+                timeout_ns: Some(MAX_SYNC_WAIT_NS),
+            },
             FaultStart::Responses(count) => Trigger::After(count.clone()),
         };
         let (until, end_s) = self.compile_end(scheduled, begin_s);

@@ -47,6 +47,8 @@ pub enum FaultStart {
     Boot,
     /// The fault starts this many seconds after all background processes are ready.
     Seconds(f64),
+    /// The fault starts during the first sync after this many seconds.
+    Sync(f64),
     /// The fault starts after a number of HTTP responses on a link.
     Responses(ResponseCount),
     /// The fault starts with this foreground process, and ends when that has exited.

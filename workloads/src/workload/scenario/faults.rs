@@ -15,7 +15,8 @@ use crate::options::{MAX_DURATION_S, MAX_RATE, MIN_POSITIVE};
 use crate::syntax::toml_file::TableCursor;
 
 /// The keys that only some kinds of fault take.
-const OPTIONAL_KEYS: [&str; 10] = [
+const OPTIONAL_KEYS: [&str; 11] = [
+    "at_sync",
     "mode",
     "file",
     "node",
@@ -77,6 +78,9 @@ pub(crate) struct RawFault {
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
     #[schemars(extend("x-alias" = "at_s"))]
     at_s: Option<f64>,
+    /// Makes a `power` fault wait for the next sync of its nodes, for up to a second after `at`.
+    #[serde(default)]
+    at_sync: bool,
     /// Starts the fault after a number of HTTP responses on a link.
     after_responses: Option<ResponseCount>,
     /// The duration in seconds.
@@ -175,6 +179,8 @@ impl RawFault {
             FaultStart::Responses(responses)
         } else if is_on_links && self.at_s.is_none() && self.every_s.is_none() {
             FaultStart::Boot
+        } else if self.at_sync {
+            FaultStart::Sync(self.at_s.unwrap_or(0.0))
         } else {
             FaultStart::Seconds(self.at_s.unwrap_or(0.0))
         };
@@ -210,6 +216,8 @@ impl RawFault {
     fn validate_timing(&self, cursor: &mut TableCursor<'_, '_>) {
         for (first, second) in [
             ("at", "after_responses"),
+            ("at_sync", "after_responses"),
+            ("at_sync", "during"),
             ("for", "until_responses"),
             ("every", "after_responses"),
         ] {

@@ -195,19 +195,23 @@ impl ScheduledFault {
             FaultStart::Responses(responses) => responses
                 .validate(layout)
                 .map_err(|error| ("after_responses", error.to_string())),
-            FaultStart::Seconds(at_s) if is_bounded && *at_s >= options.time_limit => Err((
-                "at",
-                format!(
-                    "the [[fault]] at {at_s} s would never start, because the time limit is {} s. \
+            FaultStart::Seconds(at_s) | FaultStart::Sync(at_s)
+                if is_bounded && *at_s >= options.time_limit =>
+            {
+                Err((
+                    "at",
+                    format!(
+                        "the [[fault]] at {at_s} s would never start, because the time limit is {} s. \
                      Raise `time_limit` in [options], or start the fault earlier",
-                    options.time_limit
-                ),
-            )),
+                        options.time_limit
+                    ),
+                ))
+            }
             FaultStart::Task(name) => match layout.find_task(name) {
                 Ok(_) => Ok(()),
                 Err(error) => Err(("during", error.to_string())),
             },
-            FaultStart::Boot | FaultStart::Seconds(_) => Ok(()),
+            FaultStart::Boot | FaultStart::Seconds(_) | FaultStart::Sync(_) => Ok(()),
         }
     }
 }
