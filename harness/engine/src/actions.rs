@@ -56,6 +56,7 @@ impl Engine<'_> {
                 NemesisAction::SetDiskFault(process, id, fault) => {
                     self.set_disk_fault(process, id, fault);
                 }
+                NemesisAction::RunTask(task) => self.run_fault_task(task),
                 NemesisAction::Restart(process) => self.nodes[process].restart(&mut self.cx),
                 NemesisAction::Pause(process) => self.nodes[process].pause(&mut self.cx),
                 NemesisAction::Resume(process) => self.resume_node(process),

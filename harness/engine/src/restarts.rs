@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use checker::history::ErrorCause;
 use workloads::event::{DropReason, NodeEventKind};
+use workloads::fault::Fault;
 
 use super::ids::FaultId;
 use super::nemesis::record_trigger;
@@ -68,12 +69,12 @@ impl Engine<'_> {
 
     /// Returns whether a fault cannot end yet, because one of its processes has yet to exit.
     pub(super) fn awaits_exit(&self, fault: FaultId) -> bool {
-        self.plan.faults[fault.0].fault.is_graceful()
-            && self
-                .nemesis
-                .victims(fault)
-                .iter()
-                .any(|&process| self.nodes[process].is_stopping)
+        let kind = self.plan.faults[fault.0].fault;
+        let is_awaited = |process: usize| match kind {
+            Fault::Command => self.is_task_running(process),
+            _ => kind.is_graceful() && self.nodes[process].is_stopping,
+        };
+        self.nemesis.victims(fault).into_iter().any(is_awaited)
     }
 
     pub(super) fn enqueue_rolling_step(&mut self, fault: FaultId) {

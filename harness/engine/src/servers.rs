@@ -239,11 +239,11 @@ impl Engine<'_> {
             return;
         }
 
-        if self.plan.layout.processes[task].phase.is_some() {
-            self.cx.outputs.push(Output::Abandon(task));
-        } else {
-            self.cx.outputs.push(Output::Kill(task));
-        }
+        let output = match self.plan.layout.processes[task].phase {
+            None | Some(TaskPhase::Fault) => Output::Kill(task),
+            Some(_) => Output::Abandon(task),
+        };
+        self.cx.outputs.push(output);
         process.paused = false;
 
         process.state = NodeState::Dead;

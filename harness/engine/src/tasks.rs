@@ -54,6 +54,18 @@ impl Engine<'_> {
         }
     }
 
+    /// Starts a task of the phase `fault`, unless it is still running.
+    pub(super) fn run_fault_task(&mut self, task: usize) {
+        if !self.is_task_running(task) {
+            self.nodes[task].state = NodeState::Queued;
+            self.nodes[task].start(&mut self.cx);
+        }
+    }
+
+    pub(super) fn is_task_running(&self, task: usize) -> bool {
+        self.nodes[task].state != NodeState::Queued && !self.nodes[task].has_stopped()
+    }
+
     pub(super) fn have_final_tasks_succeeded(&self) -> bool {
         self.tasks(TaskPhase::Final)
             .all(|task| task.has_exited_with(0))
@@ -62,11 +74,11 @@ impl Engine<'_> {
     /// Records the half-open connections of the servers if a task has failed, since it may have
     /// waited for one of them.
     pub(super) fn record_stranded_servers(&mut self) {
-        if self
-            .nodes
-            .iter()
-            .all(|node| node.role != Role::Task || node.has_exited_with(0))
-        {
+        let has_failed = |node: &Node| {
+            let is_fault = self.plan.layout.processes[node.index].runs_in(TaskPhase::Fault);
+            node.role == Role::Task && !is_fault && !node.has_exited_with(0)
+        };
+        if !self.nodes.iter().any(has_failed) {
             return;
         }
         for server in self

@@ -57,7 +57,7 @@ impl Search<'_> {
     fn draw_kinds(&self, turn: u32, random: &mut RandomStream) -> Vec<Fault> {
         let causes_failover = |fault: &Fault| {
             let is_stopped = fault.definition().process_state != ProcessState::Running;
-            fault.repeats() && (is_stopped || *fault == Fault::Partition)
+            fault.repeats() && (is_stopped || matches!(fault, Fault::Partition | Fault::Command))
         };
         let choices = self.cell.options.nemesis.iter().copied();
         let (mut kinds, others): (Vec<_>, Vec<_>) = choices.partition(causes_failover);

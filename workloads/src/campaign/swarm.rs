@@ -8,7 +8,7 @@ use super::calibration::{Timing, round};
 use crate::fault::Fault;
 use crate::options::{Concurrency, LatencyDist, Liveness, NemesisTarget, RunOptions};
 use crate::random::{RandomStream, Seed};
-use crate::workload::scenario::{Scenario, Transport};
+use crate::workload::scenario::{Scenario, TaskPhase, Transport};
 
 /// The shortest run that leaves time for several elections, at the nominal timing.
 const MIN_TIME_LIMIT_S: f64 = 4.0;
@@ -20,6 +20,7 @@ pub(super) const TASK_EXPLORE: u32 = 8;
 pub(super) fn default_faults(scenario: &Scenario, node_count: usize) -> Vec<Fault> {
     let applies = |fault: &Fault| match fault {
         Fault::Duplicate if scenario.transport != Some(Transport::Stdio) => false,
+        Fault::Command => scenario.has_phase(TaskPhase::Fault),
         // Maelstrom's protocol gives SIGTERM no meaning.
         _ if fault.is_graceful() => scenario.has_network(),
         _ => scenario.has_faulty_links(node_count) || fault.targets_nodes(),

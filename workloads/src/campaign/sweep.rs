@@ -118,7 +118,7 @@ impl Search<'_> {
     fn patterns(&self, fault: Fault, role: &str) -> &'static [Pattern] {
         use Pattern::{Long, Repeated, Short};
 
-        if self.cell.is_fixed("nemesis_duration") {
+        if self.cell.is_fixed("nemesis_duration") || fault == Fault::Command {
             &[Short, Repeated]
         } else if self.is_workload_client(role) {
             &[Repeated, Long, Short]
@@ -134,6 +134,9 @@ impl Search<'_> {
 
     /// Returns the roles that `fault` can hit.
     fn roles(&self, fault: Fault) -> Vec<RoleTargets> {
+        if fault == Fault::Command {
+            return self.command_roles();
+        }
         if !fault.has_target() || fault.is_rolling() {
             return Vec::new();
         }
@@ -183,6 +186,26 @@ impl Search<'_> {
             }
         }
         roles
+    }
+
+    /// Returns a role for each task that the fault `command` can run.
+    fn command_roles(&self) -> Vec<RoleTargets> {
+        let tasks = self
+            .layout
+            .eligible_nodes(Fault::Command)
+            .unwrap_or_default();
+        let to_role = |task: usize| {
+            let name = self.layout.ids[task].clone();
+            let target = Target {
+                node: None,
+                process: Some(name.clone()),
+            };
+            RoleTargets {
+                name,
+                targets: vec![target],
+            }
+        };
+        tasks.into_iter().map(to_role).collect()
     }
 
     /// Returns the options of a run with `injection`, or `None` if the scenario refuses it.

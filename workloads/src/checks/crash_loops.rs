@@ -112,7 +112,7 @@ impl CrashLoops {
                     };
                     loops.processes.insert(id.clone(), process);
                 }
-                Role::Task if !spec.runs_in(TaskPhase::Setup) => {
+                Role::Task if spec.runs_in(TaskPhase::Test) || spec.runs_in(TaskPhase::Final) => {
                     loops.tests.insert(id.clone());
                 }
                 Role::Task | Role::Adapter(_) => {}

@@ -28,6 +28,8 @@ pub enum NodeFault {
     Upgrade,
     /// Kills the node, resets its directory, and restarts it at the end.
     Wipe,
+    /// Starts the task that is the only process of this host.
+    Command,
 }
 
 /// The parameters that a `[[fault]]` table sets. The seed chooses all others.
@@ -61,6 +63,7 @@ impl NodeFault {
             Self::Restart => Fault::Restart,
             Self::Upgrade => Fault::Upgrade,
             Self::Wipe => Fault::Wipe,
+            Self::Command => Fault::Command,
         }
     }
 
@@ -84,7 +87,8 @@ impl NodeFault {
             | Self::Skew(_)
             | Self::Restart
             | Self::Upgrade
-            | Self::Wipe => {}
+            | Self::Wipe
+            | Self::Command => {}
         }
     }
 
@@ -92,7 +96,7 @@ impl NodeFault {
         match self {
             Self::Kill | Self::Power | Self::Pause => true,
             Self::Restart => kind.is_graceful(),
-            Self::Upgrade | Self::Wipe => self.kind() == kind,
+            Self::Upgrade | Self::Wipe | Self::Command => self.kind() == kind,
             Self::Disk(disk) => {
                 let is_too_slow = matches!(disk.mode, DiskMode::Slow(ms) if ms > max_duration_ms);
                 self.kind() == kind && !is_too_slow

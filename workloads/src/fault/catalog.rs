@@ -69,6 +69,8 @@ pub enum Fault {
     Wipe,
     /// Shifts a node's wall clock by minutes or days (virtual time only).
     ClockJump,
+    /// Runs a scenario's own command, such as a change of membership.
+    Command,
 }
 
 impl Fault {
@@ -120,6 +122,7 @@ impl Fault {
             Self::Upgrade => &maintenance::UPGRADE,
             Self::Wipe => &maintenance::WIPE,
             Self::ClockJump => &maintenance::CLOCK_JUMP,
+            Self::Command => &maintenance::COMMAND,
         }
     }
 }

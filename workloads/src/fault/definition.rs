@@ -49,6 +49,8 @@ pub enum FaultScope {
     Processes,
     /// Whole nodes, one process on each, or the adapter of a client.
     ProcessesOrClients,
+    /// The tasks of the phase `fault`, which act on the nodes themselves.
+    Commands,
 }
 
 /// The wording of the error for a feature that needs virtual time.
@@ -122,7 +124,7 @@ impl Fault {
             | FaultScope::Nodes
             | FaultScope::Processes
             | FaultScope::ProcessesOrClients => true,
-            FaultScope::Links | FaultScope::LinksOrRareMessage => false,
+            FaultScope::Links | FaultScope::LinksOrRareMessage | FaultScope::Commands => false,
         }
     }
 
@@ -130,7 +132,10 @@ impl Fault {
     #[must_use]
     pub fn targets_nodes(self) -> bool {
         match self.definition().scope {
-            FaultScope::Nodes | FaultScope::Processes | FaultScope::ProcessesOrClients => true,
+            FaultScope::Nodes
+            | FaultScope::Processes
+            | FaultScope::ProcessesOrClients
+            | FaultScope::Commands => true,
             FaultScope::Links | FaultScope::LinksOrRareMessage | FaultScope::LinksOfNodes => false,
         }
     }
@@ -139,7 +144,7 @@ impl Fault {
     #[must_use]
     pub fn can_target_process(self) -> bool {
         match self.definition().scope {
-            FaultScope::Processes | FaultScope::ProcessesOrClients => true,
+            FaultScope::Processes | FaultScope::ProcessesOrClients | FaultScope::Commands => true,
             FaultScope::Links
             | FaultScope::LinksOrRareMessage
             | FaultScope::LinksOfNodes
@@ -183,10 +188,10 @@ impl Fault {
         self == Self::Restart || self.is_rolling()
     }
 
-    /// Returns whether the fault is about the return of a node, rather than its absence.
+    /// Returns whether the fault is about an operator's action, rather than the absence of a node.
     #[must_use]
     pub fn is_maintenance(self) -> bool {
-        self.is_graceful() || self.definition().disk == DiskImpact::Erases
+        self.is_graceful() || self == Self::Command || self.definition().disk == DiskImpact::Erases
     }
 
     /// Returns whether a run in real time refuses the fault.

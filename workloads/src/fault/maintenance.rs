@@ -103,3 +103,21 @@ pub(super) const CLOCK_JUMP: FaultDefinition = FaultDefinition {
     disk: DiskImpact::None,
     skews_clocks: true,
 };
+
+pub(super) const COMMAND: FaultDefinition = FaultDefinition {
+    explanation: "Runs one of the processes that have phase = \"fault\" in their [[process]] \
+        table, such as a change of membership, a compaction or a manual failover. The fault lasts \
+        at least until that process has exited. It counts only if the exit code is 0, but a \
+        failure of the command is no violation.",
+    by_hand: "run the command of that process",
+    scope: FaultScope::Commands,
+    parameter_keys: &[],
+    virtual_time: None,
+    recurrence: Recurrence::Repeated,
+    is_campaign_default: true,
+    uses_nemesis_delay: false,
+    process_state: ProcessState::Running,
+    drops: Drops::Nothing,
+    disk: DiskImpact::None,
+    skews_clocks: false,
+};

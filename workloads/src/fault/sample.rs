@@ -73,6 +73,8 @@ impl FaultSampler<'_> {
             }
             Fault::Upgrade => NodeFault::Upgrade.on(shuffled_nodes(self.node_count, self.random)),
             Fault::Wipe => NodeFault::Wipe.on(self.minority()),
+            // The plan knows the tasks, and chooses one.
+            Fault::Command => NodeFault::Command.on(vec![0]),
             Fault::ClockJump => NodeFault::Skew(self.clock_jump()).on(self.minority()),
             Fault::Skew => {
                 let nodes = self.minority();

@@ -96,7 +96,8 @@ impl FaultEffect {
                 | NodeFault::Power
                 | NodeFault::Restart
                 | NodeFault::Upgrade
-                | NodeFault::Wipe => None,
+                | NodeFault::Wipe
+                | NodeFault::Command => None,
                 NodeFault::Disk(disk) => Some(Self::Disk(disk.mode)),
                 NodeFault::Skew(skew) => Some(Self::Skew(*skew)),
             },

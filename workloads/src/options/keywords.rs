@@ -95,7 +95,7 @@ impl NemesisTarget {
             Self::Node => true,
             // Over a whole run, any other target could reach a majority of the disks.
             _ if fault.damages_disk() => false,
-            _ if fault.is_rolling() => false,
+            _ if fault.is_rolling() || fault == Fault::Command => false,
             Self::Leader => fault.has_target(),
             Self::Sender => fault.has_target() || fault.can_hold_message(),
             Self::Client => fault.can_target_client(),

@@ -84,9 +84,11 @@ impl FaultWindow {
         self.start_ns <= to_ns && self.end_ns.is_none_or(|end_ns| end_ns >= from_ns)
     }
 
-    /// Returns whether the fault hit the processes, the clocks or the disk of `node`.
+    /// Returns whether the fault hit the processes, the clocks or the disk of `node`. A command
+    /// may do that to any node.
     pub(crate) fn targets(&self, node: &str) -> bool {
-        self.spec.kind.targets_nodes() && self.spec.nodes.iter().any(|target| target == node)
+        let is_named = self.spec.nodes.iter().any(|target| target == node);
+        self.spec.kind == Fault::Command || (self.spec.kind.targets_nodes() && is_named)
     }
 }
 

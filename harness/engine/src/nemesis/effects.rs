@@ -48,6 +48,7 @@ impl Nemesis<'_> {
                     cx.outputs.push(Output::Upgrade(process));
                 }
                 NodeFault::Wipe => actions.push(NemesisAction::Kill(process)),
+                NodeFault::Command => actions.push(NemesisAction::RunTask(process)),
                 NodeFault::Power => {
                     actions.push(NemesisAction::Kill(process));
                     disk_actions.push(NemesisAction::LosePower(process));
@@ -91,7 +92,8 @@ impl Nemesis<'_> {
                 | NodeFault::Power
                 | NodeFault::Restart
                 | NodeFault::Upgrade
-                | NodeFault::Wipe => {}
+                | NodeFault::Wipe
+                | NodeFault::Command => {}
                 NodeFault::Disk(disk) => {
                     if !disk.mode.is_corruption() {
                         actions.push(NemesisAction::SetDiskFault(process, id, None));

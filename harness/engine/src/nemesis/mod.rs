@@ -49,6 +49,8 @@ pub(super) enum NemesisAction {
     LosePower(usize),
     /// Start or end a fault on the disk of a process.
     SetDiskFault(usize, FaultId, Option<DiskFault>),
+    /// Start a task, unless it is still running.
+    RunTask(usize),
     Restart(usize),
     Pause(usize),
     Resume(usize),

@@ -304,7 +304,7 @@ fn validate_options(options: &RunOptions) -> Result<&Scenario, PlanError> {
 #[cfg(test)]
 fn workload_faults() -> Vec<Fault> {
     let mut faults = Fault::ALL.to_vec();
-    faults.retain(|&fault| fault != Fault::Upgrade);
+    faults.retain(|fault| !matches!(fault, Fault::Upgrade | Fault::Command));
     faults
 }
 

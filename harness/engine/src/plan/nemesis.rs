@@ -5,7 +5,7 @@ use workloads::RunOptions;
 use workloads::fault::{Fault, FaultAction, FaultSampler, Partition, SampledFault};
 use workloads::options::{DEFAULT_NEMESIS_DELAY_MS, MAX_DURATION_S};
 use workloads::random::RandomStream;
-use workloads::scenario::ResponseCount;
+use workloads::scenario::{ResponseCount, Victim};
 
 use super::{Aim, Plan, RareMessage, power};
 
@@ -237,6 +237,10 @@ impl Plan {
             ..PlannedFault::new(kind, action)
         };
         fault.renumber(&|index| hosts[index]);
+        if kind == Fault::Command {
+            let tasks = self.layout.eligible_nodes(kind).expect("it was validated");
+            self.retarget(&mut fault, &Victim::OneOf(tasks), random);
+        }
         fault
     }
 }

@@ -42,6 +42,8 @@ pub(super) struct FaultCoverage {
     /// The IDs of the disk faults that have not touched a file yet.
     idle_disk_faults: BTreeSet<usize>,
     has_hit_text_log: bool,
+    /// The tasks that the fault `command` has started, until they succeed.
+    open_commands: BTreeSet<String>,
     /// Whether `nemesis_after` is set, and no fault has followed such an event.
     awaits_event: bool,
     /// The number of faults that have followed an event.
@@ -135,6 +137,14 @@ impl FaultCoverage {
             Event::Node(event) if let NodeEventKind::DiskFault(hit) = &event.kind => {
                 self.on_disk_hit(hit);
             }
+            Event::Fault(fault) if fault.spec.kind == Fault::Command => {
+                if fault.is_start {
+                    self.open_commands.extend(fault.spec.nodes.iter().cloned());
+                }
+            }
+            Event::Node(event) if self.open_commands.contains(&*event.node) => {
+                self.on_command_event(event);
+            }
             Event::Fault(fault) if !fault.spec.is_final => self.on_fault(fault),
             Event::Node(event) if self.tasks.contains(&*event.node) => self.on_task_event(event),
             Event::Fault(_) | Event::Node(_) => {}
@@ -185,6 +195,22 @@ impl FaultCoverage {
         let is_first_hit = self.idle_disk_faults.remove(&hit.fault);
         if is_first_hit {
             *count += 1;
+        }
+    }
+
+    /// Counts a command when it has succeeded.
+    fn on_command_event(&mut self, event: &NodeEvent) {
+        if let NodeEventKind::Exited(exit) = &event.kind
+            && !exit.status.is_failure()
+        {
+            self.open_commands.remove(&*event.node);
+            let class = FaultClass {
+                kind: Fault::Command,
+                is_between_nodes: false,
+                needs_drop: false,
+                table: None,
+            };
+            *self.overlapping.entry(class).or_default() += 1;
         }
     }
 
@@ -314,6 +340,8 @@ impl FaultCoverage {
             "the disk faults touched no file. They affect only files that a node writes or syncs \
              in its working directory, and whose path contains any given `file`. A full disk \
              affects only writes that need a new block of 4 KiB."
+        } else if classes.is_empty() && !self.open_commands.is_empty() {
+            "the command of the fault never succeeded. Its output is in the run's directory `nodes`."
         } else if self.started == 0 {
             "none of the requested faults started, because the syncs or messages that they wait \
              for never occurred. Try a longer run or other faults."

@@ -4,6 +4,7 @@ use hardware::DiskMode;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use super::TaskPhase;
 use super::fault_kinds::{FaultEnd, FaultRequest, FaultStart, ResponseCount, ScheduledFault};
 use super::layout::{Layout, Role, Target, Victim};
 use super::target_error::TargetError;
@@ -42,7 +43,8 @@ pub(crate) struct RawFault {
     /// The target: a node such as "n0", "leader" or "all". `pause` also takes a client such as
     /// "c1", or "client" for a random one. By default, the target is drawn from the seed.
     node: Option<String>,
-    /// The name of the only process to kill or pause. Defaults to all processes of the node.
+    /// The name of the only process to kill or pause. Defaults to all processes of the node. For
+    /// `command`, the process to run.
     process: Option<String>,
     /// The nodes, foreground processes or clients at which the faulty links start.
     from: Option<Names>,
@@ -345,6 +347,10 @@ impl Layout {
     ///
     /// Fails if the run has no such target, or the fault cannot be aimed at it.
     pub fn find_victim(&self, fault: Fault, target: &Target) -> Result<Victim, TargetError> {
+        if fault == Fault::Command {
+            return self.find_commands(target).map(Victim::OneOf);
+        }
+
         let has_test_links = self.node_count > 0 && self.hosts().any(|host| self.is_test(host));
         if !fault.targets_nodes() && self.node_count < 2 && !has_test_links {
             return Err(TargetError::TooFewNodes(fault));
@@ -395,12 +401,26 @@ impl Layout {
     ///
     /// Fails if there are none.
     pub fn eligible_nodes(&self, fault: Fault) -> Result<Vec<usize>, TargetError> {
+        if fault == Fault::Command {
+            return self.find_commands(&Target::default());
+        }
+
         let mut nodes = Vec::from_iter(0..self.node_count.max(1));
         nodes.retain(|&node| self.check_eligible(fault, node).is_ok());
         if nodes.is_empty() {
             self.check_eligible(fault, 0)?;
         }
         Ok(nodes)
+    }
+
+    /// Returns the tasks of the phase `fault` that `target` matches.
+    fn find_commands(&self, target: &Target) -> Result<Vec<usize>, TargetError> {
+        let mut tasks = self.find_processes(target)?;
+        tasks.retain(|&task| self.processes[task].runs_in(TaskPhase::Fault));
+        if tasks.is_empty() {
+            return Err(TargetError::NoCommand);
+        }
+        Ok(tasks)
     }
 
     fn check_eligible(&self, fault: Fault, host: usize) -> Result<(), TargetError> {

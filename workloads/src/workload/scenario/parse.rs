@@ -414,6 +414,9 @@ fn validate_process(cursor: &mut TableCursor<'_, '_>, process: &Process) {
     }
     match process.phase {
         Some(TaskPhase::Test) => cursor.reject_keys(&["on"], "a test, which has a host of its own"),
+        Some(TaskPhase::Fault) => {
+            cursor.reject_keys(&["on", "copies"], "a fault, which has a host of its own");
+        }
         _ => cursor.reject_keys(&["copies"], "a process without phase = \"test\""),
     }
 }

@@ -179,8 +179,10 @@ impl Scenario {
         };
         let on_exit = if process.is_background {
             process.on_exit
-        } else if process.may_time_out || process.phase == Some(TaskPhase::Final) {
-            // The timeout of a final task fails only that attempt.
+        } else if process.may_time_out
+            || matches!(process.phase, Some(TaskPhase::Final | TaskPhase::Fault))
+        {
+            // The timeout of such a task fails only that attempt.
             ExitPolicy::Ignore
         } else {
             ExitPolicy::Fail

@@ -101,7 +101,8 @@ pub struct Process {
     /// background processes are ready and the previous foreground process has exited.
     #[serde(default, rename = "background")]
     pub is_background: bool,
-    /// Makes the process a task that runs in this phase, and must exit with code 0.
+    /// Makes the process a task that runs in this phase. Unless it is a fault, it must exit with
+    /// code 0.
     pub(super) phase: Option<TaskPhase>,
     /// The name of the one test that the command must run and pass. The process must have a `dir`,
     /// and be the only one.
@@ -187,6 +188,8 @@ pub enum TaskPhase {
     Test,
     /// After the faults have ended. It is repeated until it succeeds or `recovery` is over.
     Final,
+    /// Whenever the fault `command` chooses it. Its failure is no violation.
+    Fault,
 }
 
 /// A file that is written once, before the first start. It replaces a file of the project.

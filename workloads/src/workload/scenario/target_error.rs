@@ -54,6 +54,9 @@ pub enum TargetError {
     /// This fault is aimed at a foreground process.
     #[error("`{0}` applies only to background processes")]
     NotInBackground(Fault),
+    /// The fault `command` has no task to run.
+    #[error("the fault `command` needs a [[process]] with phase = \"fault\"")]
+    NoCommand,
     /// An upgrade is aimed at this node, which has nothing to switch to.
     #[error("{0} has no new version: add `upgrade = [...]` with its command to a [[process]]")]
     NoUpgrade(String),
