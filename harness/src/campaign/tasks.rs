@@ -16,7 +16,7 @@ use results::run_dir::{
 use sandbox::lookup;
 use serde::{Deserialize, Serialize};
 use workloads::RunOptions;
-use workloads::campaign::PlannedRun;
+use workloads::campaign::{PlannedRun, Profile};
 use workloads::checks::RecoveryTimes;
 use workloads::random::Seed;
 
@@ -59,8 +59,8 @@ pub(crate) struct RunTask {
     /// Whether a table links to the run even if it passes.
     is_example: bool,
     has_own_recovery: bool,
-    /// The time that the work takes without faults, if a baseline has measured it.
-    work_s: Option<f64>,
+    /// The observations of the baseline, if there is one.
+    profile: Option<Profile>,
 }
 
 /// Announces a failure before the reruns that diagnose and shrink it.
@@ -171,7 +171,7 @@ impl RunTask {
             shrinks: campaign.shrink_failures,
             is_example: run.is_first,
             has_own_recovery: spec.has_own_recovery,
-            work_s: spec.profile.as_ref().map(|profile| profile.work_s),
+            profile: spec.profile.clone(),
         }
     }
 
@@ -183,6 +183,11 @@ impl RunTask {
             clock: self.clock,
             location,
             verify: false,
+            harmless_refusals: self
+                .profile
+                .iter()
+                .flat_map(|profile| profile.refusals.clone())
+                .collect(),
         }
     }
 
@@ -190,8 +195,9 @@ impl RunTask {
     pub(super) fn to_record(&self, run: &VerdictDocument) -> RunRecord {
         let times = RecoveryTimes::from_checks(&run.checks);
         let are_tests_late = self
-            .work_s
-            .is_some_and(|work_s| times.tests_s as f64 > work_s + TIMELY_TESTS_S);
+            .profile
+            .as_ref()
+            .is_some_and(|profile| times.tests_s as f64 > profile.work_s + TIMELY_TESTS_S);
         let is_late = times.final_s > TIMELY_RECOVERY_S || are_tests_late;
         RunRecord {
             late_s: (is_late && run.verdict == Verdict::Valid)

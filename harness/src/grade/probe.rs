@@ -74,6 +74,7 @@ impl Prober {
             },
             location: RunLocation::Exact(dir.path().join("run")),
             verify: false,
+            harmless_refusals: Vec::new(),
             clock: self.clock,
         };
 

@@ -58,6 +58,7 @@ impl Grader<'_> {
                 options: options.clone(),
                 location: RunLocation::Exact(run_dir),
                 verify: self.request.verify,
+                harmless_refusals: Vec::new(),
                 clock: self.request.clock,
             };
             let result = self.run_until_tested(request, &mut warning).await;

@@ -29,6 +29,7 @@ impl Grader<'_> {
             options: startup_options(items),
             location: RunLocation::Exact(dir.clone()),
             verify: false,
+            harmless_refusals: Vec::new(),
             clock: self.request.clock,
         };
 

@@ -76,6 +76,7 @@ pub async fn calibrate(
             clock: ClockMode::Virtual,
             location: RunLocation::Exact(scratch.path().join(node_count.to_string())),
             verify: false,
+            harmless_refusals: Vec::new(),
         };
 
         let mut calibrator = Calibrator::default();
@@ -157,6 +158,7 @@ pub(crate) async fn profile(
         timeouts_s: probes.timeouts_s,
         time_slices_per_s: probes.time_slices as f64 / duration_s,
         has_named_leader,
+        refusals: probes.refusals,
     };
     Ok((verdict, profile))
 }

@@ -159,7 +159,7 @@ impl Reproducibility {
 pub(super) fn describe_diagnostics(world: &World, plan: &Plan, impact: Impact) -> Vec<String> {
     let mut nodes_by_message: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for diagnostic in world.diagnostics().iter() {
-        if diagnostic.impact != impact {
+        if diagnostic.impact != impact || plan.harmless_refusals.contains(&diagnostic.message) {
             continue;
         }
 

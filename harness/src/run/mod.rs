@@ -94,6 +94,8 @@ pub struct RunRequest {
     pub location: RunLocation,
     /// Whether to execute the run twice to verify that it is deterministic (virtual time only).
     pub verify: bool,
+    /// See [`Plan::harmless_refusals`].
+    pub harmless_refusals: Vec<String>,
 }
 
 impl RunRequest {
@@ -108,6 +110,7 @@ impl RunRequest {
             plan.options.date = Some(clock::today());
         }
         plan.dir.clone_from(&self.program.cluster_dir);
+        plan.harmless_refusals.clone_from(&self.harmless_refusals);
         Ok(plan)
     }
 }

@@ -40,6 +40,8 @@ pub struct Profile {
     pub time_slices_per_s: f64,
     /// Whether an adapter has named a leader. Adapters need not support that request.
     pub has_named_leader: bool,
+    /// The features that the programs were refused, and have worked without.
+    pub refusals: Vec<String>,
 }
 
 impl Profile {

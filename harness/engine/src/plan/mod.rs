@@ -73,6 +73,9 @@ pub struct Plan {
     /// nanoseconds by its ID.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub switches: Option<BTreeMap<u64, u64>>,
+    /// The refusals that the same programs have coped with in a baseline, so they excuse nothing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub harmless_refusals: Vec<String>,
     /// The trust in the programs. Every command that runs them again applies it.
     #[serde(default = "Trust::own")]
     pub trust: Trust,
@@ -186,6 +189,7 @@ impl Plan {
             has_reduced_load: false,
             variation: 0,
             switches: None,
+            harmless_refusals: Vec::new(),
             trust: Trust::Own,
             private_paths: Vec::new(),
             auth_tag: None,
@@ -254,6 +258,7 @@ impl Plan {
             trust: _,
             private_paths: _,
             // These are only compared.
+            harmless_refusals: _,
             schema: _,
             version: _,
             auth_tag: _,

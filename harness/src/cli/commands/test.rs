@@ -176,6 +176,7 @@ fn run_seeds(
         options: options.clone(),
         location: run_location(&args.program, number, args.seeds),
         verify: args.program.verify,
+        harmless_refusals: Vec::new(),
         clock: args.program.time,
     });
 

@@ -43,6 +43,8 @@ pub(crate) struct Probes {
     pub(crate) switches: Vec<ThreadSwitch>,
     /// The timeouts that the programs have set, in seconds, if the plan watches events.
     pub(crate) timeouts_s: Vec<u64>,
+    /// The features that the tracer has refused to any program.
+    pub(crate) refusals: Vec<String>,
     /// The number of times that a thread has run.
     pub(crate) time_slices: u64,
 }
@@ -88,6 +90,11 @@ pub(crate) async fn run(
 
     let is_graceful = stop.reason.is_none() && driver.ends_gracefully();
     let (mut backend, outcome) = driver.finish();
+    for diagnostic in backend.world.diagnostics().iter() {
+        if diagnostic.impact == vtime::Impact::Refusal {
+            backend.probes.refusals.push(diagnostic.message);
+        }
+    }
     backend.probes.timeouts_s = backend.world.timeouts_s().iter().copied().collect();
     backend.probes.time_slices = backend.world.stats().time_slices;
     if !stop.is_interrupted() {

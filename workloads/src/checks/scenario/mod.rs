@@ -26,7 +26,7 @@ const MAX_SILENCES: usize = 2;
 pub(super) struct ScenarioResults<'a> {
     scenario: &'a Scenario,
     pub(super) is_graded: bool,
-    servers: outage::Servers,
+    outages: outage::Outages,
     /// The IDs of all copies of the process that each check is about.
     copies: Vec<Vec<String>>,
     outcomes: Vec<Outcome>,
@@ -53,7 +53,7 @@ impl<'a> ScenarioResults<'a> {
         Self {
             scenario,
             is_graded: false,
-            servers: outage::Servers::new(layout),
+            outages: outage::Outages::new(layout),
             copies: scenario.checks.iter().map(copies_of).collect(),
             outcomes: Vec::new(),
             replacements: Vec::new(),
@@ -63,8 +63,12 @@ impl<'a> ScenarioResults<'a> {
     }
 
     pub(super) fn on_event(&mut self, event: &Event, faults: &FaultTimeline) {
-        if let Event::Node(event) = event {
-            self.on_node_event(event, faults);
+        match event {
+            Event::Node(event) => self.on_node_event(event, faults),
+            Event::Message(message) if !self.scenario.checks.is_empty() => {
+                self.outages.on_message(message);
+            }
+            _ => {}
         }
     }
 
@@ -79,12 +83,12 @@ impl<'a> ScenarioResults<'a> {
             NodeEventKind::Exited(_) | NodeEventKind::Problem(_) => {
                 let attempt = self.attempts.entry(event.node.clone()).or_default();
                 attempt.earlier_faults = faults.windows().len();
-                attempt.is_in_outage = self.servers.has_outage(faults, event.time_ns);
+                attempt.is_cut_off = self.outages.has_cut_off(&event.node, faults, event.time_ns);
             }
             NodeEventKind::Reported(report) if let SelfReport::Test(test) = &**report => {
                 let attempt = self.attempts.entry(event.node.clone()).or_default();
-                let is_in_outage = self.servers.has_outage(faults, event.time_ns);
-                attempt.on_test(test.clone(), faults.windows().len(), is_in_outage);
+                let is_cut_off = self.outages.has_cut_off(&event.node, faults, event.time_ns);
+                attempt.on_test(test.clone(), faults.windows().len(), is_cut_off);
             }
             NodeEventKind::Reported(report) if let SelfReport::Runner(summary) = **report => {
                 let attempt = self.attempts.entry(event.node.clone()).or_default();

@@ -98,7 +98,7 @@ impl TaskCheck<'_> {
 
     fn test_anomaly(&self, result: &TestResult) -> Anomaly {
         let test = self.attempt.test(result);
-        let kind = outage::classify(result.error.as_ref(), test.is_in_outage);
+        let kind = outage::classify(test.is_cut_off);
         let summary = describe::describe_failed_test(self.check, self.task, result, self.failure);
         Anomaly {
             site: Some(Box::new(test_site(result))),
@@ -111,10 +111,8 @@ impl TaskCheck<'_> {
         let summary = describe::describe_failure(self.scenario, self.check, self.task, failure);
         let mut anomaly = self.anomaly(failure.kind(), summary, self.attempt.earlier_faults);
         if let CheckFailure::WrongExit(TaskOutcome::Exited(exit)) = failure {
-            let error = exit.error.as_ref().or(exit.last_line.as_ref());
-            let is_in_outage =
-                self.attempt.is_in_outage && self.scenario.has_phase(TaskPhase::Test);
-            anomaly.kind = outage::classify(error, is_in_outage);
+            let is_cut_off = self.attempt.is_cut_off && self.scenario.has_phase(TaskPhase::Test);
+            anomaly.kind = outage::classify(is_cut_off);
             anomaly.site = Some(Box::new(script_site(&self.check.name, exit)));
         }
         anomaly

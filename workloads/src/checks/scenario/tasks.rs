@@ -18,8 +18,8 @@ pub(super) struct Attempt {
     pub(super) number: u32,
     /// The number of faults before the process started or exited.
     pub(super) earlier_faults: usize,
-    /// Whether a server was out of reach when the process exited.
-    pub(super) is_in_outage: bool,
+    /// Whether a fault had cut it off from a server when it exited.
+    pub(super) is_cut_off: bool,
     pub(super) summary: Option<RunnerSummary>,
     /// The tests in the order of their first reports.
     tests: Vec<Test>,
@@ -31,8 +31,8 @@ pub(super) struct Test {
     /// The last status, with the details of the first failure.
     result: TestResult,
     has_failed: bool,
-    /// Whether a server was out of reach when it ended.
-    pub(super) is_in_outage: bool,
+    /// Whether a fault had cut it off from a server when it ended.
+    pub(super) is_cut_off: bool,
     /// The number of faults before its last report.
     pub(super) earlier_faults: usize,
 }
@@ -46,19 +46,14 @@ impl Attempt {
         }
     }
 
-    pub(super) fn on_test(
-        &mut self,
-        result: TestResult,
-        earlier_faults: usize,
-        is_in_outage: bool,
-    ) {
+    pub(super) fn on_test(&mut self, result: TestResult, earlier_faults: usize, is_cut_off: bool) {
         let next_index = self.tests.len();
         let index = *self.test_indices.entry(result.id()).or_insert(next_index);
         if index == next_index {
             self.tests.push(Test {
                 result: result.clone(),
                 has_failed: false,
-                is_in_outage,
+                is_cut_off,
                 earlier_faults,
             });
         }
@@ -66,7 +61,7 @@ impl Attempt {
         let test = &mut self.tests[index];
         test.earlier_faults = earlier_faults;
         if !test.has_failed {
-            test.is_in_outage = is_in_outage;
+            test.is_cut_off = is_cut_off;
         }
         test.update(result);
     }
