@@ -97,7 +97,12 @@ impl CampaignPlan {
             control: cell.control,
             planned: cell.planned_runs,
             max_failure_rate: cell.program.max_failure_rate.unwrap_or(0.0),
-            has_faults: !cell.options.nemesis.is_empty(),
+            faults: cell
+                .options
+                .nemesis
+                .iter()
+                .map(ToString::to_string)
+                .collect(),
         });
         Manifest {
             name: self.campaign.name.clone(),

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use checker::Verdict;
 use results::VerdictDocument;
-use results::campaign::{KnownFailures, RunRecord};
+use results::campaign::{Coverage, KnownFailures, RunRecord};
 use results::document::{FindingKey, ItemCause};
 use results::outcome::CommandOutcome;
 use results::quote::escape_and_truncate_end;
@@ -15,10 +15,11 @@ use results::run_dir::{
 };
 use sandbox::lookup;
 use serde::{Deserialize, Serialize};
-use workloads::RunOptions;
 use workloads::campaign::{PlannedRun, Profile};
-use workloads::checks::RecoveryTimes;
+use workloads::checks::{RecoveryTimes, fault_count, leader_change_count};
 use workloads::random::Seed;
+use workloads::scenario::TaskPhase;
+use workloads::{RunOptions, resolve_scenario};
 
 use super::CampaignRequest;
 use crate::error::FatalError;
@@ -202,7 +203,21 @@ impl RunTask {
         RunRecord {
             late_s: (is_late && run.verdict == Verdict::Valid)
                 .then_some(times.tests_s + times.final_s),
+            coverage: self.measure_coverage(run),
             ..complete_record(self.record.clone(), run)
+        }
+    }
+
+    fn measure_coverage(&self, run: &VerdictDocument) -> Coverage {
+        let faults = fault_count(&run.checks);
+        let ends_with_work = self.options.liveness.is_some()
+            || resolve_scenario(&self.options)
+                .is_ok_and(|scenario| scenario.has_phase(TaskPhase::Final));
+        Coverage {
+            ops: run.stats.ops.ok,
+            faults,
+            leader_changes: leader_change_count(&run.checks),
+            recoveries: (run.verdict == Verdict::Valid && faults > 0 && ends_with_work).into(),
         }
     }
 

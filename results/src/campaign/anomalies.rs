@@ -148,8 +148,10 @@ impl CellFailure {
     }
 
     /// Returns whether two wrong results have occurred together, and `other` needs no other faults.
+    /// An assertion or a rule that has a name of its own stays a finding.
     fn explains(&self, other: &Self) -> bool {
-        let are_wrong_results = [self.category, other.category] == [Category::Safety; 2];
+        let are_wrong_results =
+            [self.category, other.category] == [Category::Safety; 2] && other.key.subject.is_none();
         let have_met = self.consequences.contains_key(&other.key)
             || other.consequences.contains_key(&self.key);
         are_wrong_results

@@ -8,6 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::anomalies::CellFailure;
+use super::coverage::UntriedFaults;
 use super::fault_table::FaultRow;
 use super::records::{Cell, Manifest, Records, RunRecord, Shard};
 
@@ -31,8 +32,8 @@ pub struct CellResult {
     /// The number of runs that exercised too little, if enough others make up for them. Otherwise
     /// such runs count as inconclusive.
     pub untested: usize,
-    /// Whether the cell asks for faults, but none of its runs enabled one.
-    pub lacks_faults: bool,
+    /// The faults that no run has tested on one of their roles. The cell then cannot pass.
+    pub untried: Option<UntriedFaults>,
     /// Whether the run without random faults did not pass, so that no others were started.
     pub baseline_failed: bool,
     /// The number of passing runs that recovered late.
@@ -76,14 +77,19 @@ impl CellResult {
         let machine_failed = runs.iter().filter(|run| run.machine_failed).count();
 
         let baseline_failed = runs.iter().any(|run| run.is_baseline);
-        // Another shard may have the runs with faults.
-        let lacks_faults = cell.has_faults
-            && !baseline_failed
-            && manifest.shard == Shard::WHOLE
-            && runs.iter().all(|run| run.faults.is_empty());
+        let planned = manifest
+            .injections
+            .get(cell_index)
+            .map_or(&[][..], Vec::as_slice);
+        // Another shard may have the other faults.
+        let has_all_runs = !baseline_failed && !runs.is_empty() && manifest.shard == Shard::WHOLE;
+        let untried =
+            UntriedFaults::find(&cell, planned, &runs, manifest.is_timed).filter(|_| has_all_runs);
         let not_done = missing_runs(manifest, cell_index, &runs);
-        let is_partial =
-            runs.len() == unknown || machine_failed > 0 || !not_done.is_empty() || lacks_faults;
+        let is_partial = runs.len() == unknown
+            || machine_failed > 0
+            || !not_done.is_empty()
+            || untried.is_some();
 
         let allowed = allowed_failures(manifest, &cell, runs.len(), untested);
         let verdict = if invalid > allowed {
@@ -94,6 +100,7 @@ impl CellResult {
             Verdict::Valid
         };
 
+        let failures = CellFailure::from_runs(&counted);
         Self {
             cell,
             verdict,
@@ -102,7 +109,7 @@ impl CellResult {
             unknown,
             machine_failed,
             untested,
-            lacks_faults: lacks_faults && !runs.is_empty(),
+            untried,
             unsatisfied: unsatisfied_assertions(&runs),
             known_pairs: runs.iter().map(|run| run.pair_count).max().unwrap_or(0),
             tried_pairs: tried_pairs(&runs),
@@ -111,14 +118,8 @@ impl CellResult {
             baseline_failed,
             late: runs.iter().filter(|run| run.late_s.is_some()).count(),
             max_late_s: runs.iter().filter_map(|run| run.late_s).max(),
-            fault_table: FaultRow::from_runs(
-                manifest
-                    .injections
-                    .get(cell_index)
-                    .map_or(&[], Vec::as_slice),
-                &runs,
-            ),
-            failures: CellFailure::from_runs(&counted),
+            fault_table: FaultRow::from_runs(planned, &runs, &failures),
+            failures,
         }
     }
 
@@ -151,9 +152,7 @@ impl CellResult {
         if self.untested > 0 {
             parts.push(format!("{} tested too little", self.untested));
         }
-        if self.lacks_faults {
-            parts.push("no run had a fault".to_owned());
-        }
+        parts.extend(self.untried.as_ref().map(UntriedFaults::describe));
         if !self.not_done.is_empty() {
             parts.push(self.describe_missing_runs());
         }
@@ -213,7 +212,7 @@ fn has_enough_coverage(cell: &Cell, runs: &[&RunRecord]) -> bool {
     let mut relevant: usize = 0;
     let mut decided = 0;
     for run in runs {
-        if cell.has_faults && run.faults.is_empty() {
+        if !cell.faults.is_empty() && run.faults.is_empty() {
             continue;
         }
         relevant += 1;

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::anomalies::AnomalyCount;
 use super::cell_result::CellResult;
+use super::coverage::Coverage;
 use super::records::{Records, Shard};
 
 /// The result of a campaign, as printed by `campaign --format json`.
@@ -27,6 +28,8 @@ pub struct CampaignDocument {
     pub plan_hash: String,
     /// A hash of the ids, verdicts and journals of all completed runs.
     pub results_hash: String,
+    /// The work and the faults of all runs, excluding self-checks.
+    pub coverage: Coverage,
     /// Each kind of anomaly that was found, with safety violations first.
     pub anomalies: Vec<AnomalyCount>,
     /// The result for each combination of program and options, excluding self-checks.
@@ -94,6 +97,10 @@ impl CampaignDocument {
             void: failed_control.is_some(),
             plan_hash: manifest.plan_hash.clone(),
             results_hash: hash_results(records),
+            coverage: records
+                .non_control_runs()
+                .map(|(_, run)| run.coverage)
+                .sum(),
             anomalies: AnomalyCount::from_cells(failures),
             cells,
             controls,
@@ -168,8 +175,6 @@ fn incomplete_reason(
         Some(describe_missing_shards(&missing))
     } else if cells.iter().any(|cell| cell.machine_failed > 0) {
         Some("Some runs could not finish. To repeat them, resume with --out DIR.".to_owned())
-    } else if cells.iter().any(|cell| cell.lacks_faults) {
-        Some("No run enabled the requested faults. Use more seeds, or swarm = false.".to_owned())
     } else if has_undecided_control || cells.iter().any(lacks_runs) {
         let reason = if cells.iter().any(|cell| cell.invalid > 0) {
             "Not all planned runs were done, which is expected with --fail-fast."
@@ -177,8 +182,12 @@ fn incomplete_reason(
             "Some runs are missing."
         };
         Some(reason.to_owned())
-    } else {
+    } else if cells.iter().any(|cell| cell.verdict == Verdict::Invalid) {
         None
+    } else {
+        let untried = cells.iter().filter_map(|cell| cell.untried.as_ref());
+        let neediest = untried.max_by_key(|faults| faults.needed_runs)?;
+        Some(neediest.explain(cells.len()))
     }
 }
 

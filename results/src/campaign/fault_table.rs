@@ -7,8 +7,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use workloads::campaign::{Injection, Pattern};
 
-use super::anomalies::Category;
+use super::anomalies::{Category, CellFailure};
 use super::records::RunRecord;
+
+/// The role in the rows of harsh, aimed and combined runs.
+const ANY_ROLE: &str = "any";
 
 /// The outcome of an injection. A later variant outranks an earlier one.
 #[derive(
@@ -112,9 +115,9 @@ impl InjectionResult {
 /// The results of one kind of fault on one role.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct FaultRow {
-    /// The name of a process, or `leader`, `all nodes` or `client`.
+    /// The name of a process, or `leader`, `all nodes`, `client` or `any`.
     pub role: String,
-    /// The kind of fault.
+    /// The kind of fault. For `any`, the kinds that a failure needs, or else `combined`.
     pub fault: String,
     /// The result for each pattern that applies.
     pub results: BTreeMap<Pattern, InjectionResult>,
@@ -124,7 +127,16 @@ impl FaultRow {
     /// The titles of the table's columns.
     pub(crate) const HEAD: [&str; 5] = ["role", "fault", "short", "long", "repeated"];
 
-    pub(super) fn from_runs(planned: &[Injection], runs: &[&RunRecord]) -> Vec<Self> {
+    /// Returns a row for each role and fault in `planned`, followed by those of the other runs.
+    pub(super) fn from_runs(
+        planned: &[Injection],
+        runs: &[&RunRecord],
+        failures: &[CellFailure],
+    ) -> Vec<Self> {
+        if planned.is_empty() {
+            return Vec::new();
+        }
+
         let mut results: BTreeMap<&Injection, InjectionResult> = planned
             .iter()
             .map(|injection| (injection, InjectionResult::default()))
@@ -152,11 +164,52 @@ impl FaultRow {
             });
             row.results.insert(*pattern, result);
         }
-        rows.into_values().collect()
+        let mut rows = Vec::from_iter(rows.into_values());
+        rows.extend(Self::for_combined_runs(runs, failures));
+        rows
+    }
+
+    /// Returns the rows of the runs whose faults hit any role. A failed run counts under the
+    /// faults that its finding needs.
+    fn for_combined_runs(runs: &[&RunRecord], failures: &[CellFailure]) -> Vec<Self> {
+        let mut results = BTreeMap::<String, InjectionResult>::new();
+        for run in runs.iter().filter(|run| run.injection.is_none()) {
+            let name = match find_needed_faults(run, failures) {
+                None => "combined".to_owned(),
+                Some([]) => "none".to_owned(),
+                Some(faults) => faults.join(" + "),
+            };
+            results.entry(name).or_default().add(run);
+        }
+
+        let to_row = |(fault, result)| Self {
+            role: ANY_ROLE.to_owned(),
+            fault,
+            results: BTreeMap::from([(Pattern::Repeated, result)]),
+        };
+        results.into_iter().map(to_row).collect()
     }
 
     /// Returns the results in the order of the columns.
     pub(crate) fn columns(&self) -> [Option<&InjectionResult>; 3] {
         Pattern::ALL.map(|pattern| self.results.get(&pattern))
     }
+}
+
+/// Returns the fewest faults of a failed run that are known to cause its finding.
+fn find_needed_faults<'a>(run: &'a RunRecord, failures: &'a [CellFailure]) -> Option<&'a [String]> {
+    if run.verdict != Verdict::Invalid {
+        return None;
+    }
+
+    let has_finding = |failure: &&CellFailure| {
+        failure.key == run.symptom || failure.consequences.contains_key(&run.symptom)
+    };
+    let triggers = failures
+        .iter()
+        .filter(has_finding)
+        .flat_map(|failure| &failure.triggers);
+    let mut known = triggers.map(|trigger| &trigger.faults);
+    let needed = known.find(|faults| faults.iter().all(|fault| run.faults.contains(fault)));
+    Some(needed.unwrap_or(&run.faults))
 }

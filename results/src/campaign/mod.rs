@@ -9,6 +9,7 @@
 mod anomalies;
 mod cell_result;
 mod changes;
+mod coverage;
 mod directory;
 mod document;
 mod fault_table;
@@ -20,6 +21,7 @@ mod triggers;
 pub use anomalies::{AnomalyCount, Category};
 pub use cell_result::CellResult;
 pub use changes::{Change, ChangeStatus, Changes};
+pub use coverage::{Coverage, UntriedFaults};
 pub use directory::{CAMPAIGN_FILE, CampaignDir, MANIFEST_FILE, RECORDS_FILE, RUNS_DIR};
 pub use document::{CampaignDocument, ControlResult};
 pub use fault_table::{FaultRow, InjectionOutcome, InjectionResult};

@@ -10,6 +10,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use workloads::campaign::Injection;
 
+use super::coverage::Coverage;
 use super::triggers::Diagnosis;
 use crate::document::{FindingKey, as_pairs};
 
@@ -78,8 +79,8 @@ pub struct Cell {
     pub planned: u32,
     /// The fraction of runs that are allowed to fail.
     pub max_failure_rate: f64,
-    /// Whether the cell asks for random faults, of which each run may enable any number.
-    pub has_faults: bool,
+    /// The kinds of random fault, of which each run may enable any number.
+    pub faults: Vec<String>,
 }
 
 impl Cell {
@@ -299,6 +300,8 @@ pub struct RunRecord {
     /// The number of pairs of an event and a fault that the run was chosen from.
     #[serde(default)]
     pub pair_count: usize,
+    /// The work and the faults of the run.
+    pub coverage: Coverage,
     /// The hash of the journal, if the run is deterministic.
     pub journal_hash: String,
     /// The wall-clock duration of the run, in milliseconds.

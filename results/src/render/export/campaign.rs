@@ -10,7 +10,8 @@ use crate::run_dir::replay_command;
 
 /// Returns the sections that follow the table of cells.
 pub(super) fn markdown_sections(campaign: &CampaignDocument, dir: CampaignDir<'_>) -> Vec<String> {
-    let mut sections = Vec::from_iter(campaign.anomalies.iter().map(finding));
+    let mut sections = vec![format!("\n{}\n", campaign.coverage.describe().join(" "))];
+    sections.extend(campaign.anomalies.iter().map(finding));
     for result in &campaign.cells {
         if !result.fault_table.is_empty() {
             sections.push(fault_table(result, dir));

@@ -46,6 +46,7 @@ pub fn campaign_page(
             (headline(&about, campaign.verdict, &campaign.summary))
             @if !notice.is_empty() { p.notice { (render_code_spans(notice)) } }
             (run_count_tiles(&campaign.cells))
+            p.prose { (campaign.coverage.describe().join(" ")) }
             (anomaly_table(campaign, links))
             @for result in &campaign.cells { (fault_table(result, links)) }
             @if let Some(changes) = changes { (changes_section(changes)) }

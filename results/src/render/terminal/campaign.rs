@@ -34,7 +34,11 @@ pub fn campaign_report(
     sections.push(render_cells(campaign, style));
 
     let started = footer_line("Started:", &origin.to_string(), style);
-    sections.push(render_verdict(campaign, style) + &started);
+    let coverage = campaign
+        .coverage
+        .describe()
+        .map(|line| wrap_to_terminal(&line, style));
+    sections.push(render_verdict(campaign, style) + &coverage.concat() + &started);
     join_sections(sections)
 }
 

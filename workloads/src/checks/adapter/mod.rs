@@ -16,6 +16,7 @@ use checker::Verdict;
 use checker::formatting::{format_list, pluralize};
 use checker::report::{CheckCategory, CheckResult, Evidence, Step};
 
+use super::coverage::LEADER_CHANGES_STAT;
 use crate::event::{
     Event, MessageEvent, MessageEventKind, NodeEvent, NodeEventKind, ProblemCategory,
 };
@@ -191,7 +192,7 @@ impl AdapterMonitor {
             .with_stat("ok_during_faults", self.op_times.ok_during_faults)
             .with_stat("adapter_restarts", self.replacements);
         if !self.leaders.is_empty() {
-            result = result.with_stat("leader_changes", self.leaders.len() - 1);
+            result = result.with_stat(LEADER_CHANGES_STAT, self.leaders.len() - 1);
         }
         result
     }

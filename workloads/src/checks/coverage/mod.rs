@@ -25,6 +25,9 @@ use faults::FaultCoverage;
 
 const NAME: &str = "coverage";
 
+/// The statistics that count the faults which took effect, and the changes of leader.
+const FAULTS_STAT: &str = "faults";
+pub(super) const LEADER_CHANGES_STAT: &str = "leader_changes";
 /// The statistic that counts the faults which have followed an event.
 const AIMED_STAT: &str = "aimed_faults";
 
@@ -222,7 +225,7 @@ impl<'a> Coverage<'a> {
         if self.faults.aimed_count > 0 {
             result = result.with_stat(AIMED_STAT, self.faults.aimed_count);
         }
-        Some(result.with_stat("faults", faults))
+        Some(result.with_stat(FAULTS_STAT, faults))
     }
 
     fn summary(&self, stats: &Stats, matched_rules: &[String]) -> String {
@@ -251,6 +254,23 @@ pub fn has_aimed_fault(checks: &[CheckResult]) -> bool {
     checks
         .iter()
         .any(|check| check.stats.contains_key(AIMED_STAT))
+}
+
+/// Returns the number of faults that took effect in a run with these checks.
+#[must_use]
+pub fn fault_count(checks: &[CheckResult]) -> u64 {
+    find_count(checks, FAULTS_STAT).unwrap_or(0)
+}
+
+/// Returns the number of changes of leader, if an adapter has named one.
+#[must_use]
+pub fn leader_change_count(checks: &[CheckResult]) -> Option<u64> {
+    find_count(checks, LEADER_CHANGES_STAT)
+}
+
+fn find_count(checks: &[CheckResult], stat: &str) -> Option<u64> {
+    let coverage = checks.iter().find(|check| check.name == NAME)?;
+    coverage.stats.get(stat)?.as_u64()
 }
 
 /// Returns whether identical nodes must share their data, but the only client uses one of them. The
