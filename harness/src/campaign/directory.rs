@@ -172,7 +172,7 @@ pub(super) fn finish(
 ) -> Result<CommandOutcome, FatalError> {
     let document = dir.write(&records)?;
     if let Some(previous) = previous
-        && let Err(error) = dir.write_changes(&document, previous)
+        && let Err(error) = dir.write_changes(&records, previous)
     {
         reporter.info(&format!(
             "Cannot compare with the previous campaign: {error}"

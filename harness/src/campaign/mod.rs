@@ -12,20 +12,17 @@ mod plan;
 mod shard;
 mod tasks;
 
-use std::path::Path;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use checker::Verdict;
 use checker::formatting::pluralize;
-use results::campaign::{
-    CAMPAIGN_FILE, CampaignDir, CampaignDocument, KnownFailures, Manifest, RUNS_DIR, Records,
-    RunRecord,
-};
+use results::campaign::{CampaignDir, Cell, KnownFailures, Manifest, RUNS_DIR, Records, RunRecord};
 use results::outcome::CommandOutcome;
-use results::run_dir::{DirLock, read_json};
+use results::run_dir::DirLock;
 use sandbox::lookup;
 use serde_json::json;
-use workloads::campaign::CampaignScheduler;
+use workloads::campaign::{CampaignScheduler, PlannedRun};
 
 use crate::error::FatalError;
 use crate::program::Program;
@@ -91,7 +88,12 @@ pub(crate) fn run(
     let failed_baselines = calibration::calibrate(&mut request, &runs_dir, executor)?;
     record_calibration(&request, failed_baselines, &mut records)?;
     dir.write(&records)?;
-    let schedule = build_schedule(&request.plan, previous.as_deref(), &records);
+    let previous_records = previous
+        .as_ref()
+        .and_then(|dir| CampaignDir(dir).read().ok());
+    let retests =
+        previous_records.map_or_else(BTreeMap::new, |earlier| plan_retests(&request, &earlier));
+    let schedule = build_schedule(&request.plan, &retests, &records);
 
     let mut progress = executor.reporter.progress("runs");
     progress.set_total(schedule.remaining(), time_limit);
@@ -105,6 +107,7 @@ pub(crate) fn run(
             .any(|run| run.is_baseline && run.verdict == Verdict::Invalid),
         records: &mut records,
         schedule,
+        retests,
         progress,
         time_limit,
     };
@@ -149,20 +152,39 @@ fn known_failures(records: &Records) -> Vec<KnownFailures> {
     known
 }
 
-/// Schedules the runs of this shard that have no record yet, or that the machine has spoiled.
-/// Cells that had a failing run in the previous campaign get priority.
-fn build_schedule(
-    plan: &CampaignPlan,
-    previous: Option<&Path>,
-    records: &Records,
-) -> CampaignScheduler {
-    let mut previous_results = Vec::new();
-    if let Some(dir) = previous
-        && let Ok(document) = read_json::<CampaignDocument>(&dir.join(CAMPAIGN_FILE))
-    {
-        previous_results = document.cells;
-    }
+/// The failing plans of the previous campaign, by cell and number. Each replaces the run with its
+/// number, from which it differs only if the seed or a measurement has changed.
+type Retests = BTreeMap<(usize, u32), PlannedRun>;
 
+/// Draws the failing runs of `previous` again, unless their options have changed.
+fn plan_retests(request: &CampaignRequest<'_>, previous: &Records) -> Retests {
+    let mut retests = Retests::new();
+    for record in previous.failing_examples() {
+        let earlier = &previous.manifest.cells[record.cell];
+        let is_same = |cell: &Cell| {
+            cell.control.is_none()
+                && cell.program == earlier.program
+                && cell.label() == earlier.label()
+        };
+        if let Some(cell) = request.manifest.cells.iter().position(is_same)
+            && let Some(basis) = &record.basis
+            && let Ok(basis) = serde_json::from_str(basis)
+        {
+            let run = request
+                .plan
+                .campaign
+                .plan_run_again(cell, record.number, &basis);
+            if run.plan_hash() == record.plan_hash {
+                retests.insert((cell, record.number), run);
+            }
+        }
+    }
+    retests
+}
+
+/// Schedules the runs of this shard that have no record yet, or that the machine has spoiled. The
+/// `retests` and their cells get priority.
+fn build_schedule(plan: &CampaignPlan, retests: &Retests, records: &Records) -> CampaignScheduler {
     let manifest = &records.manifest;
     let is_due = |cell, number| {
         let record = records.runs.get(&(cell, number));
@@ -174,12 +196,12 @@ fn build_schedule(
             && manifest.shard.contains(cell, number)
             && record.is_none_or(|run| run.machine_failed)
     };
-    let has_failed_before = |cell: usize| {
-        previous_results
-            .iter()
-            .any(|result| result.invalid > 0 && result.cell == manifest.cells[cell])
-    };
-    CampaignScheduler::new(&plan.campaign, is_due, has_failed_before)
+    let has_failed_before = |cell| retests.range((cell, 0)..(cell + 1, 0)).next().is_some();
+    let mut schedule = CampaignScheduler::new(&plan.campaign, is_due, has_failed_before);
+    for &(cell, number) in retests.keys() {
+        schedule.prioritize(cell, number);
+    }
+    schedule
 }
 
 /// The runs that are due. Each one that starts gets a record, unless a signal or an error leaves
@@ -189,6 +211,7 @@ struct RunBatch<'a> {
     dir: CampaignDir<'a>,
     records: &'a mut Records,
     schedule: CampaignScheduler,
+    retests: Retests,
     progress: Box<dyn ProgressLine>,
     time_limit: Option<Duration>,
     has_found_failure: bool,
@@ -216,7 +239,8 @@ impl Batch for RunBatch<'_> {
             return Ok(None);
         };
 
-        let run = plan.campaign.plan_run(cell, number);
+        let retest = self.retests.remove(&(cell, number));
+        let run = retest.unwrap_or_else(|| plan.campaign.plan_run(cell, number));
         let mut task = RunTask::new(self.request, cell, number, run);
         task.known_failures.clone_from(&self.known_failures[cell]);
         let tag = StartedRun {

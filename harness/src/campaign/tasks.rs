@@ -15,6 +15,7 @@ use results::run_dir::{
 };
 use sandbox::lookup;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use workloads::campaign::{PlannedRun, Profile};
 use workloads::checks::{RecoveryTimes, fault_count, leader_change_count};
 use workloads::random::Seed;
@@ -153,6 +154,8 @@ impl RunTask {
         let record = RunRecord {
             cell,
             number,
+            plan_hash: run.plan_hash(),
+            basis: Some(json!(run.basis).to_string()),
             faults: run.faults().iter().map(ToString::to_string).collect(),
             id: run.id,
             seed: run.seed.to_string(),
@@ -251,6 +254,7 @@ pub(super) fn record_worker_failure(planned: RunRecord, error: &WorkerError) -> 
         verdict: Verdict::Unknown,
         machine_failed: true,
         event: None,
+        basis: None,
         symptom: FindingKey::from_kind(ItemCause::MachineOrProgram.as_ref()),
         summary: escape_and_truncate_end(&error.to_string(), MAX_SUMMARY_CHARS),
         ..planned
@@ -276,6 +280,7 @@ fn complete_record(planned: RunRecord, run: &VerdictDocument) -> RunRecord {
 
     RunRecord {
         verdict: run.verdict,
+        basis: planned.basis.filter(|_| run.verdict == Verdict::Invalid),
         symptom: shorten_key(symptom),
         untested: run.is_untested(),
         machine_failed: run.is_worth_retrying(),

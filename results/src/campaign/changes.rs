@@ -1,14 +1,13 @@
 //! Compares the anomalies of two campaigns.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use checker::Verdict;
 use serde::{Deserialize, Serialize};
 
-use super::anomalies::Category;
-use super::cell_result::CellResult;
+use super::anomalies::{Category, CellFailure};
 use super::document::CampaignDocument;
-use super::records::{Cell, Origin};
+use super::records::{Cell, Origin, Records, RunRecord};
 use crate::document::FindingKey;
 
 /// The differences from the previous campaign of the same name, as stored in `changes.json`.
@@ -46,9 +45,9 @@ pub enum ChangeStatus {
     New,
     /// Both campaigns found it.
     StillFailing,
-    /// Only the previous campaign found it, and this campaign tested the same cell.
+    /// Only the previous campaign found it, and its failing plans have run again and passed.
     Fixed,
-    /// The previous campaign found it, and this campaign did not test the cell conclusively.
+    /// Only the previous campaign found it, but one of its failing plans has not passed since.
     NotTested,
 }
 
@@ -94,10 +93,12 @@ struct Finding<'a> {
 struct RunCounts {
     before: usize,
     now: usize,
+    /// Whether an example of the previous campaign has not passed in this one.
+    is_unresolved: bool,
 }
 
-/// Returns the conclusive findings of a campaign, each with its number of runs.
-fn findings(campaign: &CampaignDocument) -> Vec<(Finding<'_>, usize)> {
+/// Returns the conclusive findings of a campaign, each with its runs.
+fn findings(campaign: &CampaignDocument) -> Vec<(Finding<'_>, &CellFailure)> {
     let mut findings = Vec::new();
     for result in &campaign.cells {
         for failure in &result.failures {
@@ -109,7 +110,7 @@ fn findings(campaign: &CampaignDocument) -> Vec<(Finding<'_>, usize)> {
                 key: failure.key.without_location(),
                 cell: CellName::new(&result.cell),
             };
-            findings.push((finding, failure.runs.max(1)));
+            findings.push((finding, failure));
         }
     }
     findings
@@ -128,38 +129,57 @@ fn count_as_consequence(campaign: &CampaignDocument, finding: &Finding<'_>) -> u
         .sum()
 }
 
-/// Returns whether the absence of an anomaly from this cell means that it is fixed.
-fn is_conclusive(result: &CellResult) -> bool {
-    // A program that no longer starts has not fixed its stale reads.
-    let is_blocked = result
-        .failures
-        .iter()
-        .any(|failure| failure.category == Category::NodeError && failure.runs >= result.runs);
-    result.verdict != Verdict::Unknown && !is_blocked && !result.baseline_failed
+impl Records {
+    /// Returns the runs that stand for `failure`: one for each set of faults that causes it.
+    fn examples<'a>(&'a self, failure: &'a CellFailure) -> impl Iterator<Item = &'a RunRecord> {
+        let is_example =
+            |run: &&RunRecord| failure.triggers.iter().any(|trigger| trigger.id == run.id);
+        self.runs.values().filter(is_example)
+    }
+
+    /// Returns the runs that a later campaign must pass in order to call their findings fixed.
+    #[must_use]
+    pub fn failing_examples(&self) -> Vec<RunRecord> {
+        let document = CampaignDocument::from_records(self);
+        let failures = document.cells.iter().flat_map(|result| &result.failures);
+        failures
+            .flat_map(|failure| self.examples(failure))
+            .cloned()
+            .collect()
+    }
+
+    /// Returns whether the plan of `earlier`, a run of a cell with this name, has passed.
+    fn has_passed(&self, earlier: &RunRecord, name: &CellName<'_>) -> bool {
+        // Only a baseline that fails has a record, and other runs start after one that passes.
+        let is_same = |run: &RunRecord| earlier.is_baseline || run.plan_hash == earlier.plan_hash;
+        self.non_control_runs().any(|(cell, run)| {
+            run.verdict == Verdict::Valid && is_same(run) && CellName::new(cell) == *name
+        })
+    }
 }
 
 impl Changes {
-    /// Compares `now` with the campaign `before`, which started at `previous`.
+    /// Compares the records of a campaign with those of the previous one.
     #[must_use]
-    pub fn new(previous: Origin, before: &CampaignDocument, now: &CampaignDocument) -> Self {
+    pub fn new(previous: &Records, current: &Records) -> Self {
+        let before = &CampaignDocument::from_records(previous);
+        let now = &CampaignDocument::from_records(current);
+
         let mut counts: BTreeMap<Finding<'_>, RunCounts> = BTreeMap::new();
-        for (finding, runs) in findings(before) {
-            counts.entry(finding).or_default().before += runs;
+        for (finding, failure) in findings(before) {
+            let mut examples = previous.examples(failure);
+            let have_passed = examples.all(|run| current.has_passed(run, &finding.cell));
+            let runs = counts.entry(finding).or_default();
+            runs.before += failure.runs;
+            runs.is_unresolved |= !have_passed || now.void;
         }
-        for (finding, runs) in findings(now) {
-            counts.entry(finding).or_default().now += runs;
+        for (finding, failure) in findings(now) {
+            counts.entry(finding).or_default().now += failure.runs;
         }
 
         for (finding, runs) in &mut counts {
             runs.before += count_as_consequence(before, finding);
             runs.now += count_as_consequence(now, finding);
-        }
-
-        let mut tested_cells = BTreeSet::new();
-        for result in &now.cells {
-            if !now.void && is_conclusive(result) {
-                tested_cells.insert(CellName::new(&result.cell));
-            }
         }
 
         let mut changes = Vec::new();
@@ -168,10 +188,10 @@ impl Changes {
                 ChangeStatus::New
             } else if runs.now > 0 {
                 ChangeStatus::StillFailing
-            } else if tested_cells.contains(&finding.cell) {
-                ChangeStatus::Fixed
-            } else {
+            } else if runs.is_unresolved {
                 ChangeStatus::NotTested
+            } else {
+                ChangeStatus::Fixed
             };
             changes.push(Change {
                 status,
@@ -184,7 +204,10 @@ impl Changes {
         }
         changes.sort_by_key(|change| change.status);
 
-        Self { previous, changes }
+        Self {
+            previous: previous.manifest.origin.clone(),
+            changes,
+        }
     }
 
     /// Returns one sentence with the number of new, remaining and fixed anomalies.

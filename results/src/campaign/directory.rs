@@ -165,19 +165,13 @@ impl CampaignDir<'_> {
         Some(latest_dir)
     }
 
-    /// Compares `document` with the campaign in `previous`, and saves the result.
+    /// Compares `records` with the campaign in `previous`, and saves the result.
     ///
     /// # Errors
     ///
     /// Fails if the previous campaign cannot be read or the file cannot be written.
-    pub fn write_changes(
-        self,
-        document: &CampaignDocument,
-        previous: &Path,
-    ) -> Result<(), RunDirError> {
-        let records = CampaignDir(previous).read()?;
-        let before = CampaignDocument::from_records(&records);
-        let changes = Changes::new(records.manifest.origin, &before, document);
+    pub fn write_changes(self, records: &Records, previous: &Path) -> Result<(), RunDirError> {
+        let changes = Changes::new(&CampaignDir(previous).read()?, records);
         write_json(&self.0.join(CHANGES_FILE), &changes)
     }
 

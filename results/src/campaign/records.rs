@@ -259,6 +259,13 @@ pub struct RunRecord {
     pub id: String,
     /// The seed of the run.
     pub seed: String,
+    /// See [`workloads::campaign::PlannedRun::plan_hash`].
+    pub plan_hash: String,
+    /// For a failed run, the JSON of its [`RunBasis`], with which a later campaign runs it again.
+    ///
+    /// [`RunBasis`]: workloads::campaign::RunBasis
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub basis: Option<String>,
     /// The faults that were enabled.
     pub faults: Vec<String>,
     /// The verdict of the run.

@@ -25,7 +25,7 @@ mod tests;
 pub use calibration::{Calibrator, Timing};
 pub use deadlines::LONG_DEADLINE_S;
 pub use parse::schema;
-pub use plan::{Campaign, MatrixCell, PlannedRun, ProgramSpec};
+pub use plan::{Campaign, MatrixCell, PlannedRun, ProgramSpec, RunBasis};
 pub use profile::Profile;
 pub use schedule::CampaignScheduler;
 pub use sweep::{Injection, Pattern};

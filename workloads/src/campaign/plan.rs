@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use checker::Verdict;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::search::{Draw, Search};
@@ -83,6 +83,14 @@ pub struct MatrixCell {
     pub planned_runs: u32,
 }
 
+/// All that the runs of a cell are drawn from, apart from the campaign file.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct RunBasis {
+    seed: Seed,
+    timing: Timing,
+    profile: Option<Profile>,
+}
+
 /// The parameters of one run in a campaign.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PlannedRun {
@@ -97,9 +105,24 @@ pub struct PlannedRun {
     pub injection: Option<Injection>,
     /// Whether no earlier run has that injection.
     pub is_first: bool,
+    /// The inputs with which [`Campaign::plan_run_again`] draws the same run.
+    pub basis: RunBasis,
 }
 
 impl PlannedRun {
+    /// Returns a hash that is equal for runs with the same seed, options and faults. It ignores the
+    /// programs and their scenario, in which a bug may have been fixed.
+    #[must_use]
+    pub fn plan_hash(&self) -> String {
+        let plan = json!([
+            self.seed,
+            self.options.to_fields(),
+            self.injection,
+            self.basis
+        ]);
+        blake3::hash(plan.to_string().as_bytes()).to_hex()[..ID_DIGITS].to_owned()
+    }
+
     /// Returns the kinds of fault that the campaign has chosen.
     #[must_use]
     pub fn faults(&self) -> Vec<Fault> {
@@ -161,7 +184,9 @@ impl MatrixCell {
             .is_none_or(|keys| keys.contains("nemesis"))
     }
 
-    fn to_run(&self, seed: Seed, draw: Draw) -> PlannedRun {
+    /// Returns the run with this `number`, in a campaign with the seed `first_seed`.
+    fn to_run(&self, first_seed: Seed, number: u32, draw: Draw) -> PlannedRun {
+        let seed = first_seed.nth(number.into());
         let hash = blake3::hash(format!("{} {seed}", self.identity_key()).as_bytes());
         PlannedRun {
             id: hash.to_hex()[..ID_DIGITS].to_owned(),
@@ -169,6 +194,11 @@ impl MatrixCell {
             options: draw.options,
             injection: draw.injection,
             is_first: draw.is_first,
+            basis: RunBasis {
+                seed: first_seed,
+                timing: self.timing,
+                profile: self.profile.clone(),
+            },
         }
     }
 
@@ -227,7 +257,7 @@ impl Campaign {
         let cell = &self.cells[cell];
         let seed = self.seed.nth(number.into());
         if let Some(search) = Search::new(cell, self.seed) {
-            return cell.to_run(seed, search.draw(number));
+            return cell.to_run(self.seed, number, search.draw(number));
         }
         let mut options = cell.draw_options(seed);
 
@@ -241,7 +271,23 @@ impl Campaign {
             }
         }
 
-        cell.to_run(seed, options.into())
+        cell.to_run(self.seed, number, options.into())
+    }
+
+    /// Like [`Self::plan_run`], but with the seed and the measurements of an earlier campaign.
+    #[must_use]
+    pub fn plan_run_again(&self, cell: usize, number: u32, basis: &RunBasis) -> PlannedRun {
+        let earlier = Self {
+            name: String::new(),
+            seed: basis.seed,
+            cells: vec![MatrixCell {
+                timing: basis.timing,
+                profile: basis.profile.clone(),
+                ..self.cells[cell].clone()
+            }],
+            ..*self
+        };
+        earlier.plan_run(0, number)
     }
 
     /// Returns the run without random faults that precedes those of a cell. If it does not pass,
@@ -249,7 +295,7 @@ impl Campaign {
     #[must_use]
     pub fn plan_baseline(&self, cell: usize) -> PlannedRun {
         let cell = &self.cells[cell];
-        let mut run = cell.to_run(self.seed.nth(0), cell.options_without_faults().into());
+        let mut run = cell.to_run(self.seed, 0, cell.options_without_faults().into());
         // The first run has the same seed, and needs a directory of its own.
         run.id.insert(0, '0');
         run

@@ -83,6 +83,15 @@ impl CampaignScheduler {
         Self { groups, queues }
     }
 
+    /// Makes a run the next one of its cell, if it is due.
+    pub fn prioritize(&mut self, cell: usize, number: u32) {
+        let remaining = &mut self.queues[cell].remaining;
+        if let Some(position) = remaining.iter().position(|due| *due == number) {
+            remaining.remove(position);
+            remaining.push_front(number);
+        }
+    }
+
     /// Returns the number of runs that have not been started.
     #[must_use]
     pub fn remaining(&self) -> usize {
