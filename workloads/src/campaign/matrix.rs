@@ -50,6 +50,16 @@ impl JsonSchema for RunMatrix {
 }
 
 impl RunMatrix {
+    /// Returns the table whose only combination has these `fields`.
+    pub(super) fn from_fields(fields: Map<String, Value>) -> Self {
+        let mut table = BTreeMap::new();
+        for (key, value) in fields {
+            let is_ambiguous = value.is_array() && !LIST_OPTIONS.contains(&key.as_str());
+            table.insert(key, if is_ambiguous { json!([value]) } else { value });
+        }
+        Self(table)
+    }
+
     /// Returns the options for every combination in the Cartesian product of the lists.
     pub(super) fn expand(
         &self,

@@ -24,7 +24,7 @@ mod tests;
 
 pub use calibration::{Calibrator, Timing};
 pub use deadlines::LONG_DEADLINE_S;
-pub use parse::schema;
+pub use parse::{schema, write_file};
 pub use plan::{Campaign, MatrixCell, PlannedRun, ProgramSpec, RunBasis};
 pub use profile::Profile;
 pub use schedule::CampaignScheduler;

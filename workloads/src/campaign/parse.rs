@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use checker::Verdict;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Map, Value};
+use toml::Table;
 
 use super::controls::{add_controls, reference_bugs, reference_program};
 use super::matrix::{RunMatrix, Variant, label_variants, reject_ignored_options};
@@ -75,6 +76,39 @@ struct CampaignSection {
 #[must_use]
 pub fn schema() -> Value {
     strict_schema::<CampaignFile>()
+}
+
+/// Returns the text of the campaign file with one `[[run]]` table, and with `program` unless the
+/// scenario has its own.
+///
+/// # Errors
+///
+/// Fails if a field has a value that TOML lacks, such as null.
+pub fn write_file(
+    name: &str,
+    budget_minutes: f64,
+    program: Option<&ProgramSpec>,
+    run: Map<String, Value>,
+) -> Result<String, toml::ser::Error> {
+    let mut file = toml::toml! {
+        [campaign]
+        name = name
+        time_budget = budget_minutes
+    };
+    if let Some(program) = program {
+        let mut table = Table::try_from(program)?;
+        table.retain(|_, value| {
+            value.as_str() != Some("") && value.as_array().is_none_or(|items| !items.is_empty())
+        });
+        file.insert("program".to_owned(), vec![table].into());
+    }
+
+    // JSON numbers may have arbitrary precision, which only their text preserves.
+    let mut text = format!("{file}\n[[run]]\n");
+    for (key, value) in RunMatrix::from_fields(run).0 {
+        text += &format!("{key} = {value}\n");
+    }
+    Ok(text)
 }
 
 impl Campaign {

@@ -33,7 +33,7 @@ pub struct Campaign {
 }
 
 /// A program under test.
-#[derive(Debug, Clone, Default, PartialEq, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ProgramSpec {
     /// The program's name, used in tables.
     #[schemars(example = &"mine")]

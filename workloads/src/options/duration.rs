@@ -29,7 +29,7 @@ pub type Millis<T> = DurationFormat<T, 1>;
 /// A duration for which a bare number means seconds.
 pub type Seconds<T> = DurationFormat<T, 1000>;
 /// A duration for which a bare number means minutes.
-pub(crate) type Minutes<T> = DurationFormat<T, 60_000>;
+pub type Minutes<T> = DurationFormat<T, 60_000>;
 
 /// A text that is not a valid duration for its flag or key.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -29,7 +29,7 @@ use crate::run::{RunLocation, RunRequest};
 use crate::workers::{Executor, ProgressLine};
 
 /// The workload when `-w` is omitted, as in Maelstrom.
-const DEFAULT_WORKLOAD: &str = "lin-kv";
+pub(super) const DEFAULT_WORKLOAD: &str = "lin-kv";
 
 /// Arguments for `splitbrain test`.
 #[derive(Debug, Args)]

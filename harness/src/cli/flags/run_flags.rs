@@ -134,7 +134,7 @@ pub(crate) struct RunFlags {
 
     #[command(flatten)]
     #[serde(flatten)]
-    strictness: Strictness,
+    pub(crate) strictness: Strictness,
 }
 
 /// Jepsen flags that are accepted for compatibility and ignored, as in Maelstrom.
@@ -186,12 +186,7 @@ impl RunFlags {
             return Err(FatalError::usage(error));
         }
 
-        let assigned_keys: Vec<&str> = self
-            .assignments
-            .iter()
-            .filter_map(|assignment| assignment.split_once('='))
-            .map(|(key, _)| canonical_key(key))
-            .collect();
+        let assigned_keys = self.assigned_keys();
         // Repeating a flag adds to its list, so replacing the list would come as a surprise.
         let sets_list = |key: &str| sets_field(self, key) && json!(self)[key].is_array();
         if let Some(key) = assigned_keys.iter().find(|key| sets_list(key)) {
@@ -200,8 +195,37 @@ impl RunFlags {
             return Err(FatalError::usage(error));
         }
 
-        let is_given = |key: &str| sets_field(self, key) || assigned_keys.contains(&key);
-        refuse_ignored(&scenario.ignored_options(options, is_given))
+        refuse_ignored(&scenario.ignored_options(options, |key| self.sets(key)))
+    }
+
+    /// Returns whether a flag sets the option with this key.
+    pub(crate) fn sets(&self, key: &str) -> bool {
+        let is_implied = match key {
+            "node_count" => !self.nodes.is_empty(),
+            "lenient" => sets_field(self, "strict"),
+            _ => false,
+        };
+        is_implied || sets_field(self, key) || self.assigned_keys().contains(&key)
+    }
+
+    /// Returns a flag that is given, other than those of [`Strictness`].
+    pub(crate) fn find_flag_of_run(&self) -> Option<String> {
+        let strictness = json!(self.strictness);
+        let fields = json!(self);
+        let mut keys = fields.as_object()?.keys();
+        let key = keys.find(|key| strictness.get(key).is_none() && sets_field(self, key))?;
+        Some(match key.as_str() {
+            "assignments" => "--option".to_owned(),
+            _ => format!("--{}", key.replace('_', "-")),
+        })
+    }
+
+    fn assigned_keys(&self) -> Vec<&str> {
+        self.assignments
+            .iter()
+            .filter_map(|assignment| assignment.split_once('='))
+            .map(|(key, _)| canonical_key(key))
+            .collect()
     }
 
     /// Builds the run options. Omitted flags take their values from `default`.

@@ -1,5 +1,7 @@
 //! `splitbrain campaign`: executes many runs in parallel, or merges the results of shards.
 
+mod source;
+
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::path::{Path, PathBuf};
@@ -19,17 +21,18 @@ use crate::campaign::{CampaignPaths, CampaignPlan, CampaignRequest, detect_shard
 use crate::cli::flags::format::Format;
 use crate::cli::flags::program_args::find_own_flag;
 use crate::cli::flags::report_flags::{ReportFlags, hide_score_flag};
-use crate::cli::flags::strictness::Strictness;
 use crate::cli::output::Output;
 use crate::cli::program::{prepare, refuse_ambiguous_name};
 use crate::cli::{FatalError, scenario};
 use crate::program::{Program, Settings};
 use crate::supervisor::ClockMode;
 use crate::workers::{Executor, LimitFlags};
+use source::SourceArgs;
 
 /// The arguments that have no meaning with `--merge`.
-const RUN_ONLY_ARGS: [&str; 10] = [
+const RUN_ONLY_ARGS: [&str; 11] = [
     "file",
+    "time_budget",
     "dry_run",
     "fail_fast",
     "jobs",
@@ -45,9 +48,8 @@ const RUN_ONLY_ARGS: [&str; 10] = [
 #[derive(Debug, Args)]
 #[command(mut_args = hide_score_flag)]
 pub(crate) struct CampaignArgs {
-    /// The campaign file (TOML).
-    #[arg(required_unless_present = "merge")]
-    file: Option<PathBuf>,
+    #[command(flatten)]
+    source: SourceArgs,
 
     /// Combine the results of shards instead of running a campaign.
     ///
@@ -103,9 +105,6 @@ pub(crate) struct CampaignArgs {
 
     #[command(flatten)]
     pub(crate) reports: ReportFlags,
-
-    #[command(flatten)]
-    strictness: Strictness,
 }
 
 /// Runs `splitbrain campaign`.
@@ -119,15 +118,18 @@ pub(crate) fn run(
         out: args.out.clone(),
         compare: args.compare.clone(),
     };
-    let Some(file) = &args.file else {
+    if !args.merge.is_empty() {
+        if let Some(flag) = args.source.find_flag_of_test() {
+            return Err(FatalError::ignored_flag(&flag, "--merge runs nothing"));
+        }
         let (outcome, _lock) = campaign::merge(&args.merge, paths, output)?;
         return args
             .reports
             .print_and_publish(&outcome, args.format, output, settings);
-    };
+    }
 
     let shard = resolve_shard(args.shard.as_deref(), output)?;
-    let plan = load_plan(args, file, settings)?;
+    let plan = load_plan(args, settings)?;
     let programs = match resolve_programs(&plan, settings) {
         // The runs can be listed on a machine that lacks their programs.
         Err(_) if args.dry_run => Vec::new(),
@@ -201,41 +203,52 @@ pub(super) fn resolve_shard(flag: Option<&str>, output: &Output) -> Result<Shard
     }
 }
 
-/// Reads and validates a campaign file, and applies the flags to it.
-fn load_plan(
-    args: &CampaignArgs,
-    file: &Path,
-    settings: &Settings,
-) -> Result<CampaignPlan, FatalError> {
-    let name = file.display().to_string();
-    let text = std::fs::read_to_string(file)
-        .map_err(|error| FatalError::new(Exit::NoInput, format!("{name}: {error}")))?;
-    let base_dir = std::path::absolute(file)?.with_file_name("");
+/// Reads and validates the campaign.
+fn load_plan(args: &CampaignArgs, settings: &Settings) -> Result<CampaignPlan, FatalError> {
+    let source = args.source.load(settings)?;
+    let name = &source.name;
     let loader = FileLoader::default();
-    let find = |name: &str| scenario::load(&loader, &base_dir, name, settings).map_err(Box::from);
-    let campaign = Campaign::parse(&text, args.seed, &find)
-        .map_err(|errors| FatalError::invalid_file("campaign", &name, &errors))?;
-    let mut plan = CampaignPlan::new(campaign, base_dir, args.time);
+    let find =
+        |name: &str| scenario::load(&loader, &source.base_dir, name, settings).map_err(Box::from);
+    let campaign = Campaign::parse(&source.text, args.seed, &find)
+        .map_err(|errors| FatalError::invalid_file("campaign", name, &errors))?;
 
+    let mut plan = CampaignPlan::new(campaign, source.base_dir, args.time);
+    if !source.has_flags {
+        apply_flags(&args.source, &mut plan.campaign)?;
+    }
+    plan.validate()
+        .map_err(|error| FatalError::new(Exit::Config, format!("{name}: {error}")))?;
+    Ok(plan)
+}
+
+/// Overrides the options of a campaign file.
+fn apply_flags(args: &SourceArgs, campaign: &mut Campaign) -> Result<(), FatalError> {
+    if args.time_budget.is_some() {
+        // Without a budget, the file plans other runs.
+        if campaign.time_limit_minutes.is_none() {
+            let error = FatalError::ignored_flag("--time-budget", "the file counts its runs");
+            return Err(error.with_hint("Replace `seeds` with `time_budget` in [campaign]."));
+        }
+        campaign.time_limit_minutes = args.time_budget;
+    }
+
+    let strictness = &args.run.strictness;
     let mut runs = Vec::new();
-    for cell in &mut plan.campaign.cells {
+    for cell in &mut campaign.cells {
         // Control runs test the harness itself, so the strictness flags do not apply to them.
         if cell.control.is_some() {
             continue;
         }
         if let Some(fixed_options) = &mut cell.fixed_options
-            && args.strictness.recovery.is_some()
+            && strictness.recovery.is_some()
         {
             fixed_options.insert("recovery".to_owned());
         }
-        cell.has_own_recovery |= args.strictness.recovery.is_some();
+        cell.has_own_recovery |= strictness.recovery.is_some();
         runs.push(&mut cell.options);
     }
-    args.strictness.apply_all(runs)?;
-
-    plan.validate()
-        .map_err(|error| FatalError::new(Exit::Config, format!("{name}: {error}")))?;
-    Ok(plan)
+    strictness.apply_all(runs)
 }
 
 /// Finds the program of every cell.
