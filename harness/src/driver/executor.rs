@@ -277,6 +277,10 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
 
         let last_lines = match stdout {
             Some(log) if stderr_tail.is_empty() => log.tail(),
+            // A stack trace quotes the code.
+            _ if self.files.is_private.get(node) == Some(&true) => {
+                Vec::from_iter(stderr_tail.into_iter().rfind(|line| !line.is_empty()))
+            }
             _ => stderr_tail,
         };
         let output = OutputTail::new(&last_lines);

@@ -15,6 +15,7 @@ use workloads::suite::transcript::Case;
 
 use crate::program::diagnose::assertions;
 use crate::program::diagnose::assertions::AssertionFile;
+use crate::program::sandbox_policy::Trust;
 use crate::program::{Program, Settings};
 use crate::supervisor::{NodeLimits, StderrLog};
 
@@ -67,6 +68,8 @@ pub(super) struct RunFiles {
     pub(super) stdout: Vec<Option<StderrLog>>,
     /// Whether each process is a task.
     pub(super) is_task: Vec<bool>,
+    /// Whether each process runs code of the teacher that the submission must not see.
+    pub(super) is_private: Vec<bool>,
     pub(super) assertions: Vec<AssertionFile>,
 }
 
@@ -105,6 +108,11 @@ impl<'a> RunSpec<'a> {
         for node in 0..layout.ids.len() {
             let path = assertions::path(&self.programs[node], &home(node), node);
             files.assertions.push(AssertionFile::new(path));
+
+            let program = &self.programs[node];
+            let is_teachers = program.private_dir.is_some() && !program.is_test_command;
+            let is_private = is_teachers && self.settings.trust() == Trust::Submission;
+            files.is_private.push(is_private);
         }
         for (id, process) in layout.ids.iter().zip(&layout.processes) {
             files.is_task.push(process.role == Role::Task);

@@ -294,6 +294,7 @@ fn files_that_would_not_take_effect_are_refused() {
             "command = ['go', 'run', 'check.go']\nfiles = ['check.go']",
             "a build cannot use",
         ),
+        ("command = ['go', 'run', '/check.go']", "Build it yourself"),
         (
             "command = ['true']\nfiles = ['missing.txt']",
             "cannot ship missing.txt",
@@ -369,4 +370,17 @@ output = '{"src":"n1","dest":"c1","body":{"type":"hello_ok"}}'
 
     class.assert_points("eve", Some(0));
     assert!(!class.grade("eve").to_string().contains(CANARY));
+}
+
+#[test]
+fn crash_of_a_judge_shows_only_its_error() {
+    let course = require!(Course::new(&[]));
+    write_scenarios(&course, &[scenario("", "command = ['python3', 'check.py']")]);
+    course.write("check.py", &format!("int('x') == '{CANARY}'"));
+    write_student(&course, "eve", "");
+
+    let grade = course.grade_class("").grade("eve").to_string();
+
+    assert!(grade.contains("ValueError"), "{grade}");
+    assert!(!grade.contains(CANARY), "{grade}");
 }

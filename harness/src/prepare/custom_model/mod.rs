@@ -69,7 +69,9 @@ impl ModelLauncher for Settings {
             && let Some(built) = worker.models.get(path)
         {
             return match built {
-                Ok(program) => start_built_model(Path::new(path), program, MODEL_TIMEOUT),
+                Ok(program) => {
+                    start_built_model(Path::new(path), program, MODEL_TIMEOUT, self.trust())
+                }
                 Err(reason) => Err(start_error(Path::new(path), reason)),
             };
         }

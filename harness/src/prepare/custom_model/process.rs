@@ -19,6 +19,7 @@ use results::quote::escape_and_truncate_end;
 use workloads::ModelLaunchError;
 
 use crate::prepare::{BuildOptions, prepare_program};
+use crate::program::sandbox_policy::Trust;
 use crate::program::{Program, Settings, program_argv};
 
 /// The default time that a model may take for one response.
@@ -41,7 +42,7 @@ pub(crate) fn start_model(
     settings: &Settings,
 ) -> Result<ProgramModel, ModelLaunchError> {
     let program = build_model(path, settings).map_err(|error| start_error(path, &error))?;
-    start_built_model(path, &program, timeout)
+    start_built_model(path, &program, timeout, settings.trust())
 }
 
 /// Like [`start_model`], for the `program` that [`build_model`] has returned.
@@ -49,9 +50,14 @@ pub(super) fn start_built_model(
     path: &Path,
     program: &Program,
     timeout: Duration,
+    trust: Trust,
 ) -> Result<ProgramModel, ModelLaunchError> {
-    let process =
+    let mut process =
         ModelProcess::spawn(program, timeout).map_err(|error| start_error(path, &error))?;
+    // A stack trace quotes the teacher's code.
+    if trust == Trust::Submission {
+        process.quoted_line_count = 1;
+    }
     ProgramModel::new(Box::new(process)).map_err(ModelLaunchError::Handshake)
 }
 
@@ -118,6 +124,8 @@ struct ModelProcess {
     /// The number of announced requests whose response has not been returned.
     pending: usize,
     stderr_tail: VecDeque<u8>,
+    /// The number of lines of stderr that an error message quotes.
+    quoted_line_count: usize,
     timeout: Duration,
 }
 
@@ -144,6 +152,7 @@ impl ModelProcess {
             input: Vec::new(),
             pending: 0,
             stderr_tail: VecDeque::new(),
+            quoted_line_count: MAX_STDERR_LINES,
             timeout,
         };
         fcntl(&process.stdin, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
@@ -245,7 +254,7 @@ impl ModelProcess {
         let text = String::from_utf8_lossy(self.stderr_tail.make_contiguous());
         let is_text = |line: &&str| line.contains(char::is_alphanumeric);
         let lines: Vec<&str> = text.lines().map(str::trim).filter(is_text).collect();
-        match &lines[lines.len().saturating_sub(MAX_STDERR_LINES)..] {
+        match &lines[lines.len().saturating_sub(self.quoted_line_count)..] {
             [] => String::new(),
             last => format!(". Its stderr ends with `{}`", last.join(" | ")),
         }

@@ -34,6 +34,12 @@ pub enum AmbiguousFile {
          submission. Give its absolute path, or write {{project}}/{0} for the submission's file."
     )]
     InPrepare(String),
+    /// A test, a final task or the adapter compiles it with `go run`.
+    #[error(
+        "`go run {0}` would leave your compiled program among the submission's files. Build it \
+         yourself, and give the absolute path of the result."
+    )]
+    InGoRun(String),
 }
 
 /// A `[[process]]` or the `[adapter]`, either of which can have `files`.
@@ -106,18 +112,23 @@ impl<'a> FileUser<'a> {
         }
     }
 
+    /// Returns the package or the files that the command compiles, if it is `go run`.
+    fn go_sources(&self) -> impl Iterator<Item = &'a String> {
+        let words = match self.command {
+            [program, subcommand, words @ ..] if program == "go" && subcommand == "run" => words,
+            _ => &[],
+        };
+        let mut operands = words.iter().filter(|word| !word.starts_with('-'));
+        let package = operands.next();
+        package
+            .into_iter()
+            .chain(operands.filter(|word| word.ends_with(".go")))
+    }
+
     /// Checks that neither the `build` command nor `go run` compiles a listed file.
     fn validate_build(&self, cursor: &mut TableCursor<'_, '_>, build: &[String]) {
-        let mut compiled: Vec<&String> = build.iter().collect();
-        if let [program, subcommand, package, arguments @ ..] = self.command
-            && program == "go"
-            && subcommand == "run"
-        {
-            compiled.push(package);
-            compiled.extend(arguments.iter().filter(|word| word.ends_with(".go")));
-        }
-
-        if let Some(word) = compiled.iter().find(|word| self.lists(word)) {
+        let mut compiled = build.iter().chain(self.go_sources());
+        if let Some(word) = compiled.find(|word| self.lists(word)) {
             let message = format!(
                 "a build cannot use {word}: give the absolute path of a build script, or of a \
                  program that you have built"
@@ -172,12 +183,18 @@ impl Scenario {
     ///
     /// # Errors
     ///
-    /// Fails if the command names any other file that is next to the scenario.
+    /// Fails if the command names any other file that is next to the scenario, or compiles one
+    /// that is not the submission's.
     pub fn default_files(
         &self,
         user: &FileUser<'_>,
         is_beside: impl Fn(&str) -> bool,
     ) -> Result<Option<Vec<String>>, AmbiguousFile> {
+        if user.is_judge
+            && let Some(path) = user.go_sources().find(|word| word.starts_with('/'))
+        {
+            return Err(AmbiguousFile::InGoRun(path.clone()));
+        }
         if !user.is_judge || user.files.is_some() {
             return Ok(None);
         }
