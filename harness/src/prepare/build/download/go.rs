@@ -178,8 +178,10 @@ impl PendingBuild<'_> {
 
         self.set_var("GOCACHE", &own_cache);
         self.set_var("GOMODCACHE", &caches.modules);
-        let proxies = [&own_proxy, &caches.proxy_dir()].map(|dir| super::file_url(dir));
-        self.set_var("GOPROXY", proxies.join(","));
+        // One command may build several modules, each with its own versions.
+        self.go_proxies.push(super::file_url(&own_proxy));
+        let shared_proxy = super::file_url(&caches.proxy_dir());
+        self.set_var("GOPROXY", self.go_proxies.join(",") + "," + &shared_proxy);
         self.set_var("GONOPROXY", "none");
 
         // The download has verified the modules.

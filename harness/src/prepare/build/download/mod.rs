@@ -81,6 +81,8 @@ pub(super) struct PendingBuild<'a> {
     settings: &'a Settings,
     /// The variables with which a scenario configures Go.
     go_vars: Vec<(String, String)>,
+    /// The URL of the proxy of each Go module that has been provided.
+    go_proxies: Vec<String>,
     /// The directory with a subdirectory for each download.
     downloads_dir: &'a Path,
     cpu_limit: Duration,
@@ -100,6 +102,7 @@ impl<'a> PendingBuild<'a> {
             settings: command.settings,
             program,
             go_vars,
+            go_proxies: Vec::new(),
             downloads_dir,
             cpu_limit: command.cpu_limit,
             download_error: None,

@@ -6,7 +6,7 @@ export GOWORK=off
 go list -m >/dev/null 2>&1 || sed -i.old -E 's,^(go [0-9]+\.[0-9]+)\..*,\1,; \,^toolchain ,d' go.mod
 
 go list -mod=mod -e -deps "$@" -f '
-    {{- if .Error}}missing {{.Error.Err}}
+    {{- if .Error}}missing {{printf "%q" .Error.Err}}
     {{- else if or .DepsErrors (eq .Name "main")}}
     {{- else if .Standard}}standard {{.ImportPath}}
     {{- else if or .CgoFiles .SwigFiles .SwigCXXFiles}}native {{.ImportPath}}
