@@ -83,11 +83,11 @@ impl<'a> ScenarioResults<'a> {
             NodeEventKind::Exited(_) | NodeEventKind::Problem(_) => {
                 let attempt = self.attempts.entry(event.node.clone()).or_default();
                 attempt.earlier_faults = faults.windows().len();
-                attempt.is_cut_off = self.outages.has_cut_off(&event.node, faults, event.time_ns);
+                attempt.is_cut_off = self.outages.has_cut_off(&event.node, faults);
             }
             NodeEventKind::Reported(report) if let SelfReport::Test(test) = &**report => {
                 let attempt = self.attempts.entry(event.node.clone()).or_default();
-                let is_cut_off = self.outages.has_cut_off(&event.node, faults, event.time_ns);
+                let is_cut_off = self.outages.has_cut_off(&event.node, faults);
                 attempt.on_test(test.clone(), faults.windows().len(), is_cut_off);
             }
             NodeEventKind::Reported(report) if let SelfReport::Runner(summary) = **report => {

@@ -2,7 +2,7 @@
 //!
 //! Both fail. The distinction only decides under which heading they are listed.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use checker::report::AnomalyKind;
@@ -19,38 +19,46 @@ const STARTUP_NS: u64 = 1_000_000_000;
 pub(super) struct Outages {
     /// The hosts of the servers.
     servers: Vec<String>,
-    /// The other hosts that have received nothing since one of their connections failed.
-    disconnected: BTreeSet<Arc<str>>,
+    /// The hosts that have received nothing since they sent a request or lost a connection. A fault
+    /// explains that if it was active at any moment from this time on.
+    waiting_since_ns: BTreeMap<Arc<str>, u64>,
 }
 
 impl Outages {
     pub(super) fn new(layout: &Layout) -> Self {
         Self {
             servers: layout.ids[..layout.node_count].to_vec(),
-            disconnected: BTreeSet::new(),
+            waiting_since_ns: BTreeMap::new(),
         }
     }
 
     pub(super) fn on_message(&mut self, message: &MessageEvent) {
-        let has_failed = message.note.as_ref().is_some_and(MessageNote::is_drop);
         if message.kind == MessageEventKind::Deliver {
-            self.disconnected.remove(&message.dest);
-        } else if has_failed {
-            self.disconnected.insert(message.src.clone());
+            self.waiting_since_ns.remove(&message.dest);
+            return;
         }
+
+        let has_failed = message.note.as_ref().is_some_and(MessageNote::is_drop);
+        let margin_ns = if has_failed { STARTUP_NS } else { 0 };
+        let start_ns = message.time_ns.saturating_sub(margin_ns);
+        self.waiting_since_ns
+            .entry(message.src.clone())
+            .and_modify(|since_ns| *since_ns = start_ns.min(*since_ns))
+            .or_insert(start_ns);
     }
 
-    /// Returns whether the last thing that `task` has seen of the network is a connection error,
-    /// which a fault explains. It can then not be failing because of a wrong response.
-    pub(super) fn has_cut_off(&self, task: &str, faults: &FaultTimeline, now_ns: u64) -> bool {
+    /// Returns whether a fault has left the last request of `task` without a response. It can then
+    /// not be failing because of a wrong one.
+    pub(super) fn has_cut_off(&self, task: &str, faults: &FaultTimeline) -> bool {
         let blocks_requests = |window: &FaultWindow| {
             let kind = window.spec.kind;
             let is_stopped = kind.definition().process_state != ProcessState::Running;
             let hits_server = self.servers.iter().any(|host| window.targets(host));
             window.is_planned() && (!kind.targets_nodes() || (is_stopped && hits_server))
         };
-        let mut recent_faults = faults.since(now_ns.saturating_sub(STARTUP_NS));
-        self.disconnected.contains(task) && recent_faults.any(blocks_requests)
+        self.waiting_since_ns
+            .get(task)
+            .is_some_and(|&since_ns| faults.since(since_ns).any(blocks_requests))
     }
 }
 
