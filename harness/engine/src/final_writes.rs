@@ -1,7 +1,7 @@
 //! Shows that a system works again after its faults, for `liveness = "any"`.
 //!
-//! The writes follow the first final reads, because they could cover up lost data. They are repeated
-//! until one succeeds, and the nodes are then read once more.
+//! The writes follow the first final reads, because they could cover up lost data. They are
+//! repeated until one succeeds, and the nodes are then read once more.
 
 use checker::formatting::truncate;
 use checker::history::OpError;

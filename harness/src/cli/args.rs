@@ -150,7 +150,7 @@ mod tests {
 
     #[test]
     fn every_duration_takes_a_unit_and_documents_its_bare_number() {
-        let bare_unit = Regex::new(r"\(bare number: (m?s)\)").unwrap();
+        let bare_unit = Regex::new(r"\(bare number: (m?s|min)\)").unwrap();
         let root = Cli::command();
         for command in root.get_subcommands().filter(|sub| !sub.is_hide_set()) {
             let start = match command.get_name() {

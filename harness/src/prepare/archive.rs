@@ -122,7 +122,7 @@ pub(super) fn read_archive(path: &Path, visit: Visitor<'_>) -> io::Result<()> {
     file.by_ref().take(TAR_MAGIC_END).read_to_end(&mut head)?;
     file.rewind()?;
     match head[..] {
-        // A tar file starts with the name of its first entry, which may begin with the same letters.
+        // A tar file starts with the name of its first entry, which may begin with "PK".
         [b'P', b'K', 3, 4, ..] | [b'P', b'K', 5, 6, ..] | [b'P', b'K', 7, 8, ..] => {
             read_zip(file, visit)
         }

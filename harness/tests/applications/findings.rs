@@ -144,6 +144,45 @@ fn table_sets_apart_an_error_during_an_outage() {
 }
 
 #[test]
+fn each_assertion_is_a_finding_of_its_own() {
+    let env = require!(set_up("two-assertions"));
+
+    let output = env.assert_exits(&format!("{CAMPAIGN} --html page.html"), 1);
+
+    for message in ["no overdraft", "ships once"] {
+        assert!(output.stdout.contains(message), "{output}");
+    }
+    env.assert_succeeds("grep -q 'a refund is retried' page.html");
+}
+
+#[test]
+fn lost_data_is_neither_an_outage_nor_excused_by_a_harmless_refusal() {
+    let env = require!(set_up("forgetful"));
+
+    let campaign = run_campaign(&env);
+
+    assert_eq!(campaign["verdict"], "invalid");
+    assert_eq!(kinds(&campaign), ["test-failed"]);
+}
+
+#[test]
+fn finding_is_fixed_only_if_its_plan_passes() {
+    let env = require!(set_up("forgetful"));
+    env.assert_succeeds("sed -i 's/seeds = 4/seeds = 1/' campaign.toml");
+    env.assert_exits(&format!("{CAMPAIGN} --out before"), 1);
+    env.assert_succeeds("sed 's/kill/pause/' campaign.toml >pause.toml");
+
+    env.assert_prints(
+        "splitbrain campaign pause.toml --compare before",
+        0,
+        "0 fixed ... not tested",
+    );
+
+    env.assert_succeeds("sed -i 's/total <= last/False/' client.py");
+    env.assert_prints(&format!("{CAMPAIGN} --compare before"), 0, "1 fixed");
+}
+
+#[test]
 fn faults_fall_within_work_that_mostly_syncs() {
     let env = require!(TestEnv::with_exact_replay());
     env.write(

@@ -227,7 +227,7 @@ fn paused_node_is_stopped_and_resumed() {
 fn reference_node_passes_under_every_fault() {
     let programs: Vec<_> = Fault::ALL
         .iter()
-        .filter(|fault| !fault.needs_virtual_time())
+        .filter(|fault| !fault.needs_virtual_time() && **fault != Fault::Command)
         .map(|fault| (fault, Program::reference("broadcast")))
         .collect();
     assert!(programs.len() >= 9);

@@ -69,7 +69,9 @@ fn every_flag_has_an_entry() {
         }
     }
     for key in option_keys() {
-        untested.remove(&format!("test --{}", key.replace('_', "-")));
+        for command in ["test", "campaign"] {
+            untested.remove(&format!("{command} --{}", key.replace('_', "-")));
+        }
     }
 
     assert_eq!(untested, BTreeSet::new());

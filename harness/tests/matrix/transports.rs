@@ -66,6 +66,7 @@ fn bug_for(fault: Fault) -> (&'static str, usize) {
         | Fault::Skew
         | Fault::ClockJump
         | Fault::Wipe => ("hasty", 2),
+        Fault::Command => unreachable!("only its scenario can say what a command does"),
     }
 }
 
@@ -123,7 +124,9 @@ fn record_run(env: &TestEnv, is_broken: bool) -> Result<(), String> {
 fn every_fault_works_with_every_transport() {
     let env = require!(set_up());
 
-    let cells = product(Fault::ALL, &TRANSPORTS);
+    let mut faults = Fault::ALL.to_vec();
+    faults.retain(|&fault| fault != Fault::Command);
+    let cells = product(&faults, &TRANSPORTS);
     check_cells(cells, 7, |&(fault, transport)| {
         write_scenario(&env, transport, fault, false);
         if fault == Fault::Duplicate && transport != "stdio" {

@@ -59,7 +59,7 @@ fn correct_nodes_pass_and_are_deterministic() {
     let node_count = if is_nightly() { 5 } else { 3 };
     let rate = if is_nightly() { 60.0 } else { 15.0 };
     let mut faults = Fault::ALL.to_vec();
-    faults.retain(|fault| !fault.damages_disk());
+    faults.retain(|&fault| !fault.damages_disk() && fault != Fault::Command);
     // To the reference nodes, these are only more kills and more skew.
     faults.retain(|&fault| !fault.is_graceful() && fault != Fault::ClockJump);
 

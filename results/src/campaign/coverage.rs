@@ -83,7 +83,7 @@ pub struct UntriedFaults {
 }
 
 impl UntriedFaults {
-    /// Returns `None` if each role has met each kind of fault. `planned` is in the order of the runs.
+    /// Returns `None` if each role has met each kind of fault. `planned` is in running order.
     pub(super) fn find(
         cell: &Cell,
         planned: &[Injection],

@@ -18,7 +18,7 @@ pub(crate) fn sample_records(verdicts: [&str; 3]) -> Records {
         control,
         planned: 4,
         max_failure_rate: 0.0,
-        has_faults: false,
+        faults: Vec::new(),
     };
     let manifest = Manifest {
         name: "nightly".to_owned(),
@@ -51,6 +51,7 @@ pub(crate) fn sample_records(verdicts: [&str; 3]) -> Records {
                 cell,
                 number,
                 id: format!("{cell}{number}"),
+                plan_hash: format!("plan{number}"),
                 verdict,
                 machine_failed: letter == 'd',
                 symptom: FindingKey::from_kind("lost-add"),
@@ -199,16 +200,17 @@ fn truncated_file_keeps_complete_records() {
 }
 
 #[test]
-fn anomaly_is_fixed_only_if_its_cell_was_tested() {
-    let document = |runs| CampaignDocument::from_records(&sample_records([runs, "iiii", "vvvv"]));
+fn anomaly_is_fixed_only_if_its_plan_has_passed() {
+    let records = |runs| sample_records([runs, "iiii", "vvvv"]);
     for (before, now, expected) in [
         ("vvvv", "vivv", Some(ChangeStatus::New)),
         ("ivvv", "vivv", Some(ChangeStatus::StillFailing)),
         ("ivvv", "vvvv", Some(ChangeStatus::Fixed)),
-        ("ivvv", "-v--", Some(ChangeStatus::NotTested)),
+        ("ivvv", "-vvv", Some(ChangeStatus::NotTested)),
+        ("ivvv", "uvvv", Some(ChangeStatus::NotTested)),
         ("uvvv", "vvvv", None),
     ] {
-        let changes = Changes::new(Origin::default(), &document(before), &document(now)).changes;
+        let changes = Changes::new(&records(before), &records(now)).changes;
         assert_eq!(
             changes.first().map(|change| change.status),
             expected,
@@ -275,7 +277,7 @@ fn coverage_is_judged_over_the_runs_with_faults() {
         ("uiuu", 4, Invalid),
     ] {
         let mut records = sample_records([runs, "iiii", "vvvv"]);
-        records.manifest.cells[0].has_faults = true;
+        records.manifest.cells[0].faults = vec!["kill".to_owned()];
         for run in records.runs.values_mut().take(with_faults) {
             run.faults.push("kill".to_owned());
             run.untested = run.verdict == Unknown;

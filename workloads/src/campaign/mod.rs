@@ -4,7 +4,7 @@
 //! - `parse` reads the campaign file, and `matrix` expands its `[[run]]` tables.
 //! - `controls` adds the known-good and known-bad programs that serve as a self-check.
 //! - `plan` defines the runs, and `deadlines` gives them time to recover.
-//! - `swarm`, `search`, `sweep` and `harsh` draw their options, based on `calibration` and `profile`.
+//! - `swarm`, `search`, `sweep` and `harsh` draw their options from `calibration` and `profile`.
 //! - `schedule` decides their order, which does not affect their results.
 
 mod calibration;

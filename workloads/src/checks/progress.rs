@@ -140,7 +140,7 @@ impl ProgressCheck {
             return;
         }
 
-        // With `any`, a node may refuse the final writes. The final reads follow them, if there are any.
+        // With `any`, a node may refuse the final writes. Only final reads can follow them.
         if self.liveness == Some(Liveness::Any) && !self.has_final_reads {
             return;
         }

@@ -46,7 +46,7 @@ fn configurations(node_counts: &[usize]) -> Vec<(usize, Vec<Fault>)> {
     let mut runs = Vec::new();
     for &node_count in node_counts {
         let mut all_faults = Fault::ALL.to_vec();
-        all_faults.retain(|fault| !fault.is_disk_fault());
+        all_faults.retain(|&fault| !fault.is_disk_fault() && fault != Fault::Command);
         // State machines get no signals, and may rely on their disks and on bounded skew.
         all_faults.retain(|&fault| !fault.is_maintenance() && fault != Fault::ClockJump);
         if node_count == 1 {

@@ -341,7 +341,7 @@ impl FaultCoverage {
              in its working directory, and whose path contains any given `file`. A full disk \
              affects only writes that need a new block of 4 KiB."
         } else if classes.is_empty() && !self.open_commands.is_empty() {
-            "the command of the fault never succeeded. Its output is in the run's directory `nodes`."
+            "the command of the fault never succeeded. Its output is in the directory `nodes`."
         } else if self.started == 0 {
             "none of the requested faults started, because the syncs or messages that they wait \
              for never occurred. Try a longer run or other faults."

@@ -201,8 +201,8 @@ impl ScheduledFault {
                 Err((
                     "at",
                     format!(
-                        "the [[fault]] at {at_s} s would never start, because the time limit is {} s. \
-                     Raise `time_limit` in [options], or start the fault earlier",
+                        "the [[fault]] at {at_s} s would never start, because the time limit is \
+                         {} s. Raise `time_limit` in [options], or start the fault earlier",
                         options.time_limit
                     ),
                 ))

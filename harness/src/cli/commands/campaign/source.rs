@@ -35,7 +35,7 @@ pub(super) struct SourceArgs {
     #[arg(long, value_name = "DIR")]
     dir: Option<String>,
 
-    /// Start no more runs after this time (bare number: minutes) [default: 5m, or as in the file]
+    /// Start no more runs after this time (bare number: min) [default: 5m]
     #[arg(long, value_name = "DURATION", value_parser = parse_budget)]
     pub(super) time_budget: Option<f64>,
 
