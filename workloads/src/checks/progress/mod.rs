@@ -1,6 +1,8 @@
 //! The `progress` check: nodes must start, respond, and keep responding after the last fault has
 //! healed.
 
+mod function_tally;
+
 use std::collections::BTreeMap;
 
 use checker::formatting::pluralize;
@@ -17,6 +19,7 @@ use crate::options::{Liveness, RunOptions};
 use crate::timeline::FaultTimeline;
 use crate::workload::AvailabilityRule;
 use crate::workload::scenario::Scenario;
+use function_tally::FunctionTally;
 
 /// The monitor for the `progress` check. A run in which no operation was acknowledged never passes,
 /// because it tested nothing.
@@ -60,22 +63,6 @@ const UNAVAILABLE: [ErrorName; 7] = [
     ErrorName::ConnectionReset,
     ErrorName::Status,
 ];
-
-/// The outcome counts for the operations of one function.
-#[derive(Debug, Default)]
-struct FunctionTally {
-    invoked: u64,
-    ok: u64,
-    errors: BTreeMap<ErrorName, u64>,
-    /// Whether an operation was invoked after the earlier faults had stopped excusing a failure.
-    has_outlasted_faults: bool,
-    /// Whether an operation has failed in a way that it never does with a correct program.
-    has_wrong_error: bool,
-    /// The first operation that was not acknowledged, as evidence.
-    first_failure: Option<Anomaly>,
-    /// The first HTTP response that did not show success.
-    first_http_error: Option<OpError>,
-}
 
 /// The outcome counts for one node in the final phase.
 #[derive(Debug, Default)]
@@ -308,73 +295,6 @@ impl ProgressCheck {
             " The nodes exchanged {per_op} messages per operation, which may have overloaded \
              them. Do not forward a message twice or respond to a response."
         )
-    }
-}
-
-impl FunctionTally {
-    /// Counts the outcome of an operation, and keeps the first failures as evidence.
-    fn on_complete(&mut self, op: &Operation) {
-        if op.is_ok() {
-            self.ok += 1;
-        }
-        let Some(error) = &op.completion.error else {
-            return;
-        };
-
-        *self.errors.entry(error.name.clone()).or_default() += 1;
-        if self.first_failure.is_none() {
-            self.first_failure = Some(Anomaly::new(AnomalyKind::NoAnswer, "").with_op(op));
-        }
-        let is_http_error = matches!(error.cause, Some(ErrorCause::HttpResponse { .. }));
-        if is_http_error && self.first_http_error.is_none() {
-            self.first_http_error = Some(error.clone());
-        }
-    }
-
-    fn to_anomaly(&self, kind: &str) -> Anomaly {
-        let errors: Vec<String> = self
-            .errors
-            .iter()
-            .map(|(name, count)| format!("{count} {name}"))
-            .collect();
-        let advice = match &self.first_http_error {
-            Some(error) => format!(
-                "The first response had {}. {}",
-                error.message(),
-                http_hint(error)
-            ),
-            None if self.errors.keys().eq([&ErrorName::Timeout]) => {
-                format!("The program hangs, or does not respond to {kind}.")
-            }
-            None => format!("Check that the program handles {kind} and responds to every request."),
-        };
-
-        let summary = format!(
-            "No {kind} was ever acknowledged ({} sent: {}). {advice}",
-            self.invoked,
-            errors.join(", ")
-        );
-        match self.first_failure.clone() {
-            Some(evidence) => Anomaly {
-                summary,
-                ..evidence
-            },
-            None => Anomaly::new(AnomalyKind::NoAnswer, summary),
-        }
-    }
-}
-
-/// Returns the likely cause of an HTTP response that did not show success, and what to do.
-fn http_hint(error: &OpError) -> &'static str {
-    match error.code {
-        Some(404 | 405 | 501) => {
-            "If the program uses another path or method, change `invoke` in the workload."
-        }
-        Some(400 | 411 | 415 | 422) => {
-            "If the program expects another body, change `invoke` in the workload."
-        }
-        Some(200..300) => "If the program's response is right, change `ok` in the workload.",
-        _ => "See nodes/NAME.stderr.log in the run directory.",
     }
 }
 
