@@ -10,7 +10,7 @@ use vtime::SocketCommand;
 use workloads::Event;
 use workloads::event::{ExitStatus, OutputTail, SelfReport};
 
-use super::spec::RunFiles;
+use super::spec::{RunFiles, redact_stderr};
 use crate::program::Settings;
 use crate::program::diagnose::{RunnerOutput, TestRecords, assertions, summarize_exit};
 use crate::supervisor::StderrLog;
@@ -277,10 +277,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
 
         let last_lines = match stdout {
             Some(log) if stderr_tail.is_empty() => log.tail(),
-            // A stack trace quotes the code.
-            _ if self.files.is_private.get(node) == Some(&true) => {
-                Vec::from_iter(stderr_tail.into_iter().rfind(|line| !line.is_empty()))
-            }
+            _ if self.files.is_private.get(node) == Some(&true) => redact_stderr(stderr_tail),
             _ => stderr_tail,
         };
         let output = OutputTail::new(&last_lines);

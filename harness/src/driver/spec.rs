@@ -60,6 +60,12 @@ pub(crate) struct NodeReport {
     pub(crate) uncaught: Option<UncaughtError>,
 }
 
+/// Returns what a submission may see of the stderr of a private process. The lines before
+/// the last may be a stack trace, which quotes the code.
+pub(super) fn redact_stderr(lines: Vec<String>) -> Vec<String> {
+    Vec::from_iter(lines.into_iter().rfind(|line| !line.is_empty()))
+}
+
 /// The files that a driver reads and writes.
 #[derive(Default)]
 pub(super) struct RunFiles {
@@ -68,7 +74,7 @@ pub(super) struct RunFiles {
     pub(super) stdout: Vec<Option<StderrLog>>,
     /// Whether each process is a task.
     pub(super) is_task: Vec<bool>,
-    /// Whether each process runs code of the teacher that the submission must not see.
+    /// Whether each process runs code that the submission must not see.
     pub(super) is_private: Vec<bool>,
     pub(super) assertions: Vec<AssertionFile>,
 }
@@ -97,6 +103,23 @@ impl<'a> RunSpec<'a> {
             .with_setup(self.setup.clone())
     }
 
+    /// Returns whether a process runs code of the teacher that the submission must not see.
+    fn is_private(&self, node: usize) -> bool {
+        let program = &self.programs[node];
+        let is_teachers = program.private_dir.is_some() && !program.is_test_command;
+        is_teachers && self.settings.trust() == Trust::Submission
+    }
+
+    /// Removes from the reports of the processes what a submission must not see.
+    pub(crate) fn redact_reports(&self, mut reports: Vec<NodeReport>) -> Vec<NodeReport> {
+        for (node, report) in reports.iter_mut().enumerate() {
+            if self.is_private(node) {
+                report.stderr_tail = redact_stderr(std::mem::take(&mut report.stderr_tail));
+            }
+        }
+        reports
+    }
+
     /// Creates the stdout logs of the servers and tasks. `home` gives the directory of a process.
     pub(super) fn open_files(&self, home: &dyn Fn(usize) -> PathBuf) -> io::Result<RunFiles> {
         let layout = &self.plan.layout;
@@ -108,11 +131,7 @@ impl<'a> RunSpec<'a> {
         for node in 0..layout.ids.len() {
             let path = assertions::path(&self.programs[node], &home(node), node);
             files.assertions.push(AssertionFile::new(path));
-
-            let program = &self.programs[node];
-            let is_teachers = program.private_dir.is_some() && !program.is_test_command;
-            let is_private = is_teachers && self.settings.trust() == Trust::Submission;
-            files.is_private.push(is_private);
+            files.is_private.push(self.is_private(node));
         }
         for (id, process) in layout.ids.iter().zip(&layout.processes) {
             files.is_task.push(process.role == Role::Task);

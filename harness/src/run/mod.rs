@@ -336,7 +336,7 @@ async fn execute(
     let result = document::FinishedRun {
         circumstances: ended.circumstances(cause),
         hints: ended.hints(),
-        nodes,
+        nodes: spec.redact_reports(nodes),
         outcome,
         recording: recorder.finish(),
         wall_s: start_time.elapsed().as_secs_f64(),

@@ -42,7 +42,8 @@ fn append(env: &TestEnv, tables: &str) {
 
 #[test]
 fn cluster_that_accepts_no_write_again_fails() {
-    let env = require!(set_up("read-only", 2, 8));
+    let env = require!(set_up("read-only", 2, 1));
+    env.assert_succeeds("sed -i 's/workload =/nemesis = [\"kill\"], &/' campaign.toml");
     env.assert_prints(CAMPAIGN, 1, "stuck ... read-only until the recovery ends");
 }
 
@@ -84,7 +85,7 @@ fn campaign_that_has_not_tried_every_fault_is_unknown() {
         CAMPAIGN,
         3,
         "Some faults were not tried: ... set `seeds = ...\n\
-         The runs covered ... successful operations and 1 fault\n\
+         The runs covered ... successful operations, ... faults and 0 leader changes.\n\
          In 1 run, a write or a final task succeeded after the faults had healed.",
     );
 }
@@ -93,7 +94,9 @@ fn campaign_that_has_not_tried_every_fault_is_unknown() {
 fn command_is_a_fault_that_has_a_row_and_replays_and_shrinks() {
     let env = require!(set_up("none", 1, 1));
     append(&env, COMPACT);
-    env.assert_succeeds("sed -i 's/workload =/nemesis = [\"command\"], &/' campaign.toml");
+    env.assert_succeeds(
+        "sed -i 's/workload =/nemesis = [\"command\"], rate = 3, &/' campaign.toml",
+    );
 
     env.assert_prints(
         &format!("{CAMPAIGN} --out c"),
@@ -116,7 +119,8 @@ fn flags_and_file_make_the_same_plan() {
          campaign.toml",
     );
 
-    let from_flags = env.stdout("splitbrain campaign store.toml --time-budget 9 -r 5 --dry-run");
+    let from_flags =
+        env.stdout("splitbrain campaign store.toml --time-budget 9 --rate 5 --dry-run");
 
     assert_eq!(from_flags, env.stdout(&format!("{CAMPAIGN} --dry-run")));
     env.assert_prints(&format!("{CAMPAIGN} --rate 6"), 64, "--rate ... [[run]]");
@@ -124,10 +128,13 @@ fn flags_and_file_make_the_same_plan() {
 
 #[test]
 fn campaign_needs_no_file() {
-    let env = require!(set_up("forgets", 2, 1));
+    let env = require!(set_up("forgets", 1, 1));
     for (args, finding) in [
-        ("store.toml", "lost-element"),
-        ("-w g-counter --bin $ROOT/examples/counter.py", "lost-add"),
+        ("store.toml --nemesis kill --time-limit 3", "lost-element"),
+        (
+            "-w g-counter --bin $ROOT/examples/counter.py --time-limit 3",
+            "lost-add",
+        ),
     ] {
         let command = format!("splitbrain campaign {args} --fail-fast -j1");
         env.assert_prints(&command, 1, finding);

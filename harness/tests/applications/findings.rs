@@ -162,7 +162,7 @@ fn lost_data_is_neither_an_outage_nor_excused_by_a_harmless_refusal() {
     let campaign = run_campaign(&env);
 
     assert_eq!(campaign["verdict"], "invalid");
-    assert_eq!(kinds(&campaign), ["test-failed"]);
+    assert_eq!(kinds(&campaign), ["wrong-exit"]);
 }
 
 #[test]
@@ -174,7 +174,7 @@ fn finding_is_fixed_only_if_its_plan_passes() {
 
     env.assert_prints(
         "splitbrain campaign pause.toml --compare before",
-        0,
+        3,
         "0 fixed ... not tested",
     );
 

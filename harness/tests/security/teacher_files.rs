@@ -357,7 +357,10 @@ id = "relay"
 kind = "transcript"
 nodes = ["n1", "n2"]
 peers.n2 = "peer/node.py"
-input = '{"src":"c1","dest":"n2","body":{"type":"hello","msg_id":1}}'
+input = '''
+{"src":"c1","dest":"n1","body":{"type":"hello","msg_id":1}}
+{"src":"c1","dest":"n2","body":{"type":"hello","msg_id":2}}
+'''
 output = '{"src":"n1","dest":"c1","body":{"type":"hello_ok"}}'
 "#;
     course.write_suite(item);
@@ -375,7 +378,10 @@ output = '{"src":"n1","dest":"c1","body":{"type":"hello_ok"}}'
 #[test]
 fn crash_of_a_judge_shows_only_its_error() {
     let course = require!(Course::new(&[]));
-    write_scenarios(&course, &[scenario("", "command = ['python3', 'check.py']")]);
+    write_scenarios(
+        &course,
+        &[scenario("", "command = ['python3', 'check.py']")],
+    );
     course.write("check.py", &format!("int('x') == '{CANARY}'"));
     write_student(&course, "eve", "");
 

@@ -126,17 +126,21 @@ impl CellResult {
     /// Returns a one-line summary of the anomalies, the flaky runs and the missing runs.
     #[must_use]
     pub fn note(&self) -> String {
+        let kinds: Vec<String> = self
+            .failures
+            .iter()
+            .map(|failure| format!("{} {}", failure.runs, failure.key))
+            .collect();
+        let mut parts = vec![kinds.join(", "), self.remarks()];
+        parts.retain(|part| !part.is_empty());
+        parts.join("; ")
+    }
+
+    /// Returns the part of [`Self::note`] that follows the failures.
+    pub(crate) fn remarks(&self) -> String {
         const MAX_ASSERTIONS_CHARS: usize = 400;
 
         let mut parts = Vec::new();
-        if !self.failures.is_empty() {
-            let kinds: Vec<String> = self
-                .failures
-                .iter()
-                .map(|failure| format!("{} {}", failure.runs, failure.key))
-                .collect();
-            parts.push(kinds.join(", "));
-        }
         if self.baseline_failed {
             parts.push("the run without faults must pass first".to_owned());
         }

@@ -175,15 +175,35 @@ fn options_for_profile(keys: &str, profile: Profile) -> Vec<RunOptions> {
     );
     let mut campaign = Campaign::parse(&text, Seed(1), &resolve_built_in).expect("a campaign");
     campaign.cells[0].profile = Some(profile);
-    (0..90)
+    (0..180)
         .map(|number| campaign.plan_run(0, number).options)
         .collect()
+}
+
+/// Returns the runs of a search, without the harsh ones.
+fn simple_options() -> Vec<RunOptions> {
+    searched_options("").into_iter().step_by(2).collect()
+}
+
+#[test]
+fn every_second_run_on_a_cluster_has_many_long_faults() {
+    let runs = searched_options("");
+
+    let mut op_counts = Vec::new();
+    for options in runs.iter().skip(1).step_by(2) {
+        let outage_s = options.nemesis_duration.expect("a duration");
+        assert!(outage_s >= 3.0 && options.time_limit >= 5.0 * outage_s);
+        assert!(options.stop_on_violation && !options.nemesis.is_empty());
+        op_counts.push(options.rate * options.time_limit);
+    }
+    assert!(op_counts[..4].iter().any(|count| *count > 5000.0));
+    assert!(op_counts.iter().all(|count| *count < 21_000.0));
 }
 
 #[test]
 fn tries_every_aim_before_repeating_one() {
     // Each of the three events gets a pause, and a kill with three targets.
-    let aims: BTreeSet<_> = searched_options("")
+    let aims: BTreeSet<_> = simple_options()
         .into_iter()
         .filter_map(|options| {
             Some((
@@ -202,7 +222,7 @@ fn tries_every_aim_before_repeating_one() {
 fn single_faults_come_first_and_fit_into_their_runs() {
     // Two processes and the leader are killed and paused, all nodes killed, and a client paused.
     let single_count = 2 * (3 * 2 + 2);
-    let mut runs = searched_options("");
+    let mut runs = simple_options();
     // Only the repeated pauses of a client come early.
     let has_many = |options| resolve_scenario(options).unwrap().faults.len() > 3;
     let early = runs[..4].iter().position(has_many).unwrap();

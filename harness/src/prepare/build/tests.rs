@@ -16,6 +16,7 @@ async fn unprivileged_command_is_not_root_and_owns_its_directory() {
     }
 
     let dir = tempfile::tempdir().unwrap();
+    std::fs::create_dir(dir.path().join("data")).unwrap();
     let script = r#"[ "$(id -un)" != root ] && [ -O . ] && touch file && chown "$(id -u)" file"#;
     let program = Program {
         dir: Some(dir.path().join("data")),

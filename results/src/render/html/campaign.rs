@@ -210,15 +210,13 @@ fn changes_section(changes: &Changes) -> Markup {
 fn cell_table(campaign: &CampaignDocument, links: &LinkBase) -> Markup {
     let mut rows = Vec::new();
     for result in &campaign.cells {
-        let needs_note = result.flaky + result.untested + result.late > 0
-            || result.baseline_failed
-            || !result.not_done.is_empty();
+        let remarks = result.remarks();
         let examples = html! {
             @for failure in &result.failures {
                 @let url = anomaly_url(links, &failure.id, &failure.key);
                 a href=(url) { (failure.runs) " " (failure.key) } " "
             }
-            @if needs_note { div.soft { (result.note()) } }
+            @if !remarks.is_empty() { div.soft { (remarks) } }
         };
         let failed = format!("{} / {}", result.invalid, result.runs);
         rows.push(vec![
