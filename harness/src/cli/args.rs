@@ -46,7 +46,7 @@ pub(crate) enum Command {
     /// Score a program or a directory of submissions against a suite.
     Grade(Box<grade::GradeArgs>),
     /// Search for failures across many seeds, workloads and faults.
-    Campaign(campaign::CampaignArgs),
+    Campaign(Box<campaign::CampaignArgs>),
     /// Test a suite against correct and broken programs.
     CheckSuite(check_suite::CheckSuiteArgs),
     /// Run a program as one of the variants of `check-suite`.

@@ -4,7 +4,7 @@ use std::io::ErrorKind;
 use std::time::Instant;
 
 use checker::report::{AnomalyKind, Verdict};
-use results::document::{ItemResult, VerdictDocument};
+use results::document::{ItemResult, UncaughtError, VerdictDocument};
 use workloads::campaign::Timing;
 use workloads::resolve_scenario;
 use workloads::suite::{Item, RunItem, built_in};
@@ -92,13 +92,7 @@ impl Grader<'_> {
             result.note = warning;
         }
 
-        let uncaught = match result.failed_run() {
-            Some(run) => run.evidence.uncaught.clone(),
-            None => result
-                .runs
-                .iter()
-                .find_map(|run| run.evidence.uncaught.clone()),
-        };
+        let uncaught = find_uncaught(&result);
         result.with_uncaught(uncaught)
     }
 
@@ -205,6 +199,17 @@ impl Grader<'_> {
         }
         self.finished_runs.push((request, document.clone()));
         Ok(document)
+    }
+}
+
+/// Returns the uncaught error of the run that failed, or else of any run.
+fn find_uncaught(result: &ItemResult) -> Option<UncaughtError> {
+    match result.failed_run() {
+        Some(run) => run.evidence.uncaught.clone(),
+        None => result
+            .runs
+            .iter()
+            .find_map(|run| run.evidence.uncaught.clone()),
     }
 }
 

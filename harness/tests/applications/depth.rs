@@ -123,7 +123,7 @@ fn flags_and_file_make_the_same_plan() {
         env.stdout("splitbrain campaign store.toml --time-budget 9 --rate 5 --dry-run");
 
     assert_eq!(from_flags, env.stdout(&format!("{CAMPAIGN} --dry-run")));
-    env.assert_prints(&format!("{CAMPAIGN} --rate 6"), 64, "--rate ... [[run]]");
+    env.assert_prints(&format!("{CAMPAIGN} --rate 6"), 2, "--rate ... [[run]]");
 }
 
 #[test]
