@@ -139,6 +139,8 @@ fn campaign_needs_no_file() {
         let command = format!("splitbrain campaign {args} --fail-fast -j1");
         env.assert_prints(&command, 1, finding);
     }
+    let typo = "splitbrain campaign -w g-counter --bin ./missing.py";
+    env.assert_prints(typo, 66, "cannot start missing.py: ... does not exist");
 }
 
 #[test]

@@ -15,7 +15,7 @@ fn campaign_draws_long_outages() {
     env.assert_prints(
         CAMPAIGN,
         1,
-        "timeouts of 1 s\nwrong-exit of t in t.py:10\ngave up",
+        "timeouts of 1 s\noutage-error\ngave up in t.py:10",
     );
 }
 

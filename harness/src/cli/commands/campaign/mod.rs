@@ -281,7 +281,16 @@ fn build_programs(
             Entry::Occupied(entry) => entry.into_mut(),
             Entry::Vacant(entry) => {
                 let scenario = resolve_scenario(&cell.options)?;
-                entry.insert(prepare(program, &scenario.name, settings)?)
+                let built = prepare(program, &scenario.name, settings)?;
+                // Otherwise every run would fail in the same way until the time is over.
+                let resolved = built.to_absolute(&plan.base_dir, settings);
+                if scenario.needs_bin()
+                    && let Err(error) = resolved.validate(settings)
+                {
+                    let message = format!("cannot start {}: {error}", spec.name);
+                    return Err(FatalError::new(Exit::NoInput, message));
+                }
+                entry.insert(built)
             }
         };
         programs.push(program.clone());
