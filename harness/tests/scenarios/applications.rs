@@ -171,10 +171,10 @@ fn campaigns_find_the_bugs_of_the_shop() {
         env.assert_succeeds(&format!("patch -R < bugs/{bug}.patch"));
     }
 
-    env.assert_succeeds("sed -i 's/^time_budget.*/seeds = 10\\nvary = true/' campaign.toml");
+    env.assert_succeeds("sed -i 's/^time_budget.*/seeds = 16\\nvary = true/' campaign.toml");
     env.assert_prints(
         "splitbrain campaign campaign.toml",
         0,
-        "PASS: 0 of 10 runs failed",
+        "PASS: 0 of 16 runs failed",
     );
 }
