@@ -110,7 +110,7 @@ impl<'a> RunSpec<'a> {
         is_teachers && self.settings.trust() == Trust::Submission
     }
 
-    /// Removes from the reports of the processes what a submission must not see.
+    /// Redacts the stderr of each private process.
     pub(crate) fn redact_reports(&self, mut reports: Vec<NodeReport>) -> Vec<NodeReport> {
         for (node, report) in reports.iter_mut().enumerate() {
             if self.is_private(node) {

@@ -1,4 +1,4 @@
-//! What the runs of a campaign have exercised, and what they have yet to try.
+//! The coverage of a campaign, and the faults that it has not tested.
 
 use std::collections::BTreeSet;
 use std::iter::Sum;
@@ -83,7 +83,7 @@ pub struct UntriedFaults {
 }
 
 impl UntriedFaults {
-    /// Returns `None` if each role has met each kind of fault. `planned` is in running order.
+    /// Returns `None` if every fault was tested on every role. `planned` is in run order.
     pub(super) fn find(
         cell: &Cell,
         planned: &[Injection],

@@ -15,10 +15,10 @@ use crate::random::{RandomStream, Seed};
 const FIRST_OUTAGE_S: f64 = 12.0;
 /// Its range in later runs.
 const OUTAGE_RANGE_S: (f64, f64) = (3.0, 40.0);
-/// The length of a run, and its least length, as multiples of that of a fault.
+/// The usual and the minimum length of a run, as multiples of the length of a fault.
 const OUTAGES_PER_RUN: f64 = 10.0;
 const MIN_OUTAGES_PER_RUN: f64 = 5.0;
-/// The most operations in a run. By default, etcd and Consul compact their logs after fewer.
+/// The maximum number of operations in a run, which is meant to trigger log compaction.
 const MAX_OPS: f64 = 20_000.0;
 
 impl Search<'_> {

@@ -83,7 +83,7 @@ pub struct MatrixCell {
     pub planned_runs: u32,
 }
 
-/// All that the runs of a cell are drawn from, apart from the campaign file.
+/// The inputs other than the campaign file that determine a cell's runs.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RunBasis {
     seed: Seed,

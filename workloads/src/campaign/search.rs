@@ -105,7 +105,7 @@ impl<'a> Search<'a> {
         draw
     }
 
-    /// Returns the number of runs of which one is harsh. The user's own tests get none, because
+    /// Returns `n` if every `n`th run is harsh. The user's own tests get no harsh runs, because
     /// they may give up after a long outage, and decide their own load.
     fn harsh_period(&self) -> Option<u32> {
         if self.layout.transport.is_none() || self.scenario.is_scripted() {

@@ -225,7 +225,7 @@ fn load_plan(args: &CampaignArgs, settings: &Settings) -> Result<CampaignPlan, F
 /// Overrides the options of a campaign file.
 fn apply_flags(args: &SourceArgs, campaign: &mut Campaign) -> Result<(), FatalError> {
     if args.time_budget.is_some() {
-        // Without a budget, the file plans other runs.
+        // Adding a budget would change which runs the file plans.
         if campaign.time_limit_minutes.is_none() {
             let error = FatalError::ignored_flag("--time-budget", "the file counts its runs");
             return Err(error.with_hint("Replace `seeds` with `time_budget` in [campaign]."));

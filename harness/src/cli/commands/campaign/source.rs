@@ -67,7 +67,7 @@ pub(super) struct Source {
 }
 
 impl SourceArgs {
-    /// Returns a given flag that only a campaign without a file takes.
+    /// Returns one of the given flags that cannot be combined with a campaign file.
     pub(super) fn find_flag_of_test(&self) -> Option<String> {
         let own_flags = [("--bin", &self.bin), ("--dir", &self.dir)];
         let own_flag = own_flags.iter().find(|(_, value)| value.is_some());
@@ -158,7 +158,7 @@ fn read_campaign_file(name: &str) -> Result<Option<String>, FatalError> {
 
     let text = std::fs::read_to_string(path)
         .map_err(|error| FatalError::new(Exit::NoInput, format!("{name}: {error}")))?;
-    // A file with a syntax error gets the same message as either kind.
+    // A file with a syntax error is treated as a campaign, whose parser reports the error.
     let tables = text.parse::<toml::Table>().unwrap_or_default();
     let is_other_file = ["scenario", "workload", "process"]
         .iter()
