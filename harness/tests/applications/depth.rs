@@ -116,11 +116,14 @@ fn flags_and_file_make_the_same_plan() {
     let env = require!(set_up("forgets", 2, 1));
     env.assert_succeeds(
         "sed -i 's/seeds = 1, vary = true/time_budget = 9/; s/workload =/rate = 5, &/' \
-         campaign.toml",
+         campaign.toml
+         sed -i 's/workload =/availability = 0.5, nemesis_interval = 2, &/' campaign.toml",
     );
 
-    let from_flags =
-        env.stdout("splitbrain campaign store.toml --time-budget 9 --rate 5 --dry-run");
+    let from_flags = env.stdout(
+        "splitbrain campaign store.toml --time-budget 9 --rate 5 --availability 0.5 \
+         --nemesis-interval 2 --dry-run",
+    );
 
     assert_eq!(from_flags, env.stdout(&format!("{CAMPAIGN} --dry-run")));
     env.assert_prints(&format!("{CAMPAIGN} --rate 6"), 2, "--rate ... [[run]]");

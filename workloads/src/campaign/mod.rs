@@ -28,4 +28,5 @@ pub use parse::{schema, write_file};
 pub use plan::{Campaign, MatrixCell, PlannedRun, ProgramSpec, RunBasis};
 pub use profile::Profile;
 pub use schedule::CampaignScheduler;
+pub use swarm::default_faults;
 pub use sweep::{Injection, Pattern};

@@ -17,7 +17,8 @@ const MIN_TIME_LIMIT_S: f64 = 4.0;
 pub(super) const TASK_EXPLORE: u32 = 8;
 
 /// Returns the default faults that can affect `scenario` if it has `node_count` nodes.
-pub(super) fn default_faults(scenario: &Scenario, node_count: usize) -> Vec<Fault> {
+#[must_use]
+pub fn default_faults(scenario: &Scenario, node_count: usize) -> Vec<Fault> {
     let applies = |fault: &Fault| match fault {
         Fault::Duplicate if scenario.transport != Some(Transport::Stdio) => false,
         Fault::Command => scenario.has_phase(TaskPhase::Fault),

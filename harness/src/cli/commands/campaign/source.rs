@@ -8,7 +8,7 @@ use std::sync::Arc;
 use clap::Args;
 use results::Exit;
 use workloads::Scenario;
-use workloads::campaign::{ProgramSpec, write_file};
+use workloads::campaign::{ProgramSpec, default_faults, write_file};
 use workloads::loader::FileLoader;
 use workloads::options::duration::Minutes;
 
@@ -119,11 +119,21 @@ impl SourceArgs {
         let program = self.bin.as_ref().map(|bin| Program::new(bin, &self.args));
         let dir = self.dir.as_ref().map(PathBuf::from);
         scenario::select_programs(scenario, Path::new(""), program, dir, settings)?;
-        let options = self.run.to_options(&scenario.run_options())?;
+        let mut options = self.run.to_options(&scenario.run_options())?;
+        // Flags such as `--nemesis-target` apply to the campaign's default faults.
+        if options.nemesis.is_empty() && !self.run.sets("nemesis") {
+            options.nemesis = default_faults(scenario, options.node_count);
+        }
         self.run.validate(scenario, &options)?;
 
         let mut fields = options.to_fields();
         fields.retain(|key, value| self.run.sets(key) && !value.is_null());
+        // The options store this fraction as text, but a file needs a number.
+        if let Some(value) = fields.get_mut("availability")
+            && let Some(Ok(fraction)) = value.as_str().map(str::parse::<f64>)
+        {
+            *value = fraction.into();
+        }
         fields.insert("workload".to_owned(), name.into());
 
         let minutes = self.time_budget.unwrap_or(DEFAULT_BUDGET_MINUTES);
