@@ -1,6 +1,6 @@
 //! A cache of the process table, shared by the tasks that look for the processes of nodes.
 //!
-//! Reading the table is slow on a machine with thousands of processes, so it is done on a blocking
+//! Reading the table is slow on a machine with thousands of processes, so it is done on another
 //! thread. Callers that arrive during a read share the next one.
 
 #![expect(
@@ -9,12 +9,12 @@
 )]
 
 use std::sync::Arc;
+use std::thread;
 use std::time::{Duration, Instant};
 
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, oneshot};
 
 use super::process_table::ProcessTable;
-use super::task::task_output;
 
 /// A cache that holds the most recently read process table.
 #[derive(Default)]
@@ -40,12 +40,18 @@ impl ProcessTableCache {
         }
 
         let read_at = Instant::now();
-        let table = task_output(tokio::task::spawn_blocking(ProcessTable::read).await);
-        // The task is cancelled only during runtime shutdown, when an empty table is harmless.
-        let table = Arc::new(table.unwrap_or_default());
+        let table = Arc::new(read_in_background().await);
         *latest = Some((read_at, Arc::clone(&table)));
         table
     }
+}
+
+/// Reads the table on a new thread, or on this one if a program has used up all threads. Tokio's
+/// `spawn_blocking` would panic then.
+async fn read_in_background() -> ProcessTable {
+    let (sender, receiver) = oneshot::channel();
+    let _detached = thread::Builder::new().spawn(move || drop(sender.send(ProcessTable::read())));
+    receiver.await.unwrap_or_else(|_| ProcessTable::read())
 }
 
 #[cfg(test)]
