@@ -170,7 +170,8 @@ fn remove_public_files(id: u32) -> io::Result<()> {
 }
 
 /// Removes what submissions that have ended left in any directory to which all users can write.
-/// That takes a search of the whole machine, so it is done only if a disk has filled up.
+/// That takes a search of the root file system, so it is done only if a disk has filled up. Other
+/// file systems may be shared with machines on which the same IDs are in use.
 pub(crate) fn remove_stray_files(settings: &Settings) {
     if Isolation::of(settings.layers.unwrap_or_default()) == Isolation::OwnUser {
         remove_strays_below(Path::new("/"));
@@ -183,9 +184,12 @@ fn remove_strays_below(top: &Path) {
             .metadata()
             .is_ok_and(|file| file.mode() & bits == bits)
     };
+    let Ok(device) = top.metadata().map(|dir| dir.dev()) else {
+        return;
+    };
     let is_reachable = |entry: &DirEntry| {
-        let is_kernel = entry.path() == Path::new("/proc") || entry.path() == Path::new("/sys");
-        entry.file_type().is_dir() && allows(entry, 0o001) && !is_kernel
+        let is_local = entry.metadata().is_ok_and(|file| file.dev() == device);
+        entry.file_type().is_dir() && is_local && allows(entry, 0o001)
     };
     for dir in WalkDir::new(top)
         .into_iter()
