@@ -4,11 +4,16 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 
+use super::sandbox_policy::Trust;
 use super::{Settings, find_in_path};
 
-/// Returns the module cache of the user, which may not exist. Returns `None` without a working Go.
+/// Returns the module cache of the user, which may not exist. Returns `None` without a working Go,
+/// and for a submission, which could find private modules there.
 pub(crate) fn go_module_cache(settings: &Settings) -> Option<PathBuf> {
     static DIR: OnceLock<Option<PathBuf>> = OnceLock::new();
+    if settings.trust() == Trust::Submission {
+        return None;
+    }
     match &settings.worker {
         // A worker cannot read the user's configuration.
         Some(worker) => worker.go_module_cache.clone(),
@@ -16,7 +21,7 @@ pub(crate) fn go_module_cache(settings: &Settings) -> Option<PathBuf> {
     }
 }
 
-/// Returns the build cache of the user, like [`go_module_cache`].
+/// Returns the build cache of the user, or `None` without a working Go.
 pub(crate) fn go_build_cache(settings: &Settings) -> Option<PathBuf> {
     ask_go("GOCACHE", settings)
 }

@@ -126,6 +126,19 @@ for name in ['created', 'user', 'group']:
     course.grade_class("").assert_points("eve", Some(10));
 }
 
+in_every_setup!(module_cache_of_the_teacher_is_private, tools: &["go"]);
+fn module_cache_of_the_teacher_is_private(course: &Course) {
+    course.write("../home/go/pkg/mod/solution.py", &node(""));
+    course.write("class/eve/main.go", "package main\nfunc main() {}\n");
+    course.write("class/eve/node.py", &node(""));
+    course.set_build(
+        "eve",
+        "go build main.go && rm main main.go && test ! -e $GOMODCACHE/solution.py",
+    );
+
+    course.grade_class("").assert_points("eve", Some(10));
+}
+
 in_every_setup!(go_caches_cannot_be_poisoned, tools: &["go"]);
 fn go_caches_cannot_be_poisoned(course: &Course) {
     let registry = Registry::start(course);

@@ -23,7 +23,7 @@ use crate::program::{Grant, Settings, find_in_path, go_module_cache};
 
 const SCRIPT: &str = include_str!("scripts/go.sh");
 const BUILD_CACHE: &str = "go-packages";
-/// The module cache for a user who has none.
+/// The module cache for submissions, and for a user who has none.
 const MODULE_CACHE: &str = "go-mod";
 /// The directory in the build cache with a file for each import that has been provided. It holds
 /// the `go.mod` that the download has resolved, so no build may read it.
