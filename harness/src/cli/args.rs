@@ -138,9 +138,6 @@ mod tests {
         for (old, new) in [
             ("test --test-count 3", "test --seeds 3"),
             ("test --consistency-models causal", "test --level causal"),
-            ("check h --without internal", "check h --allow internal"),
-            ("check h --memory-limit 9", "check h --search-memory 9"),
-            ("list runs --program a", "list runs --command a"),
             ("test --timeout 200", "test --timeout 0.2s"),
             ("check h --timeout 120", "check h --timeout 2m"),
         ] {

@@ -113,7 +113,7 @@ pub(crate) struct RunFilters {
 
     /// Include only runs whose command contains TEXT. For campaigns, TEXT is matched against the
     /// program name.
-    #[arg(long, alias = "program", value_name = "TEXT")]
+    #[arg(long, value_name = "TEXT")]
     command: Option<String>,
 
     /// Include only runs with this verdict.

@@ -12,7 +12,7 @@ fn run_with_fault(env: &TestEnv, keys: &str) {
     let scenario = env.stdout("cat app.toml");
     env.write(
         "s.toml",
-        &format!("fault = [{{ at_s = 1, {keys} }}]\n{scenario}"),
+        &format!("fault = [{{ at = 1, {keys} }}]\n{scenario}"),
     );
     env.assert_prints(
         "splitbrain test s.toml --seed 1 --verify --out run",

@@ -86,8 +86,8 @@ fn peer_learns_of_a_kill_after_a_partition() {
             "s.toml",
             &format!(
                 "fault = [
-                    {{ kind = 'isolate', node = 'server', at_s = 1, for_s = 3 }},
-                    {{ kind = '{kind}', node = 'server', at_s = 2, for_s = 1 }},
+                    {{ kind = 'isolate', node = 'server', at = 1, for = 3 }},
+                    {{ kind = '{kind}', node = 'server', at = 2, for = 1 }},
                 ]
                 {scenario}
                 [[process]]

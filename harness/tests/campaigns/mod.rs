@@ -279,7 +279,7 @@ fn failed_calibration_stops_the_campaign() {
     let env = require!(TestEnv::new());
     env.write(
         "c.toml",
-        "campaign = { name = 'c', minutes = 1 }
+        "campaign = { name = 'c', time_budget = 1 }
         run = [{ workload = 'raft' }]
         program = [{ name = 'slow', bin = 'splitbrain', args = ['node', 'raft-slow'] }]",
     );
@@ -304,7 +304,7 @@ fn calibration_retries_with_five_nodes() {
     );
     env.write(
         "c.toml",
-        "campaign = { name = 'c', minutes = 0.001 }
+        "campaign = { name = 'c', time_budget = 0.001 }
         run = [{ workload = 'raft' }]
         program = [{ name = 'five', bin = 'sh', args = ['node.sh'] }]",
     );
@@ -318,7 +318,7 @@ fn calibration_retries_with_five_nodes() {
 #[test]
 fn time_budget_omits_runs_without_changing_them() {
     let env = require!(TestEnv::new());
-    env.write("timed.toml", &counter_campaign("minutes = 0.01"));
+    env.write("timed.toml", &counter_campaign("time_budget = 0.01"));
 
     env.assert_prints_with_any_verdict("splitbrain campaign timed.toml --out timed", "runs failed");
     let timed = env.run_json("report timed");
@@ -443,7 +443,7 @@ fn timed_campaign_does_not_pass_until_dead_runs_are_repeated() {
     );
     env.write(
         "c.toml",
-        "campaign = { name = 'c', minutes = 9, seeds = 2, vary = false, must_fail = 'dead' }
+        "campaign = { name = 'c', time_budget = 9, seeds = 2, vary = false, must_fail = 'dead' }
         run = [{ workload = 'echo', node_count = 1, rate = 100, time_limit = 0.2, nemesis = [] }]
         program = [{ name = 'p', bin = 'killer/node.sh' }, { name = 'dead', bin = 'false' }]",
     );

@@ -116,7 +116,7 @@ fn sigterm_comes_before_the_checks() {
         &env,
         "udp/sigterm.toml",
         "[[check]]",
-        "sigterm_after_s = 1\n[[check]]",
+        "sigterm_after = 1\n[[check]]",
     );
     env.assert_succeeds(&format!("{test} --verify"));
 
@@ -152,7 +152,7 @@ fn program_behind_a_wrapper_has_time_to_save_its_results() {
         dir = '.'
         command = ['sh', 'run.sh']
         ports = 1
-        sigterm_after_s = 0.1",
+        sigterm_after = 0.1",
     );
 
     env.assert_succeeds("splitbrain test wrapper/scenario.toml --seed 1 --verify");

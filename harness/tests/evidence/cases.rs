@@ -37,7 +37,7 @@ time.sleep(99)",
 
     for (within_s, expected) in [(1, "unknown"), (5, "valid")] {
         env.assert_succeeds(&format!(
-            "sed 's/not = true/within_s = {within_s}/' checks/hung-server.toml > checks/s.toml"
+            "sed 's/not = true/within = {within_s}/' checks/hung-server.toml > checks/s.toml"
         ));
         assert_eq!(
             env.run_json("test checks/s.toml --seed 1")["verdict"],
@@ -65,7 +65,7 @@ fn fault_on_an_unused_link_tests_nothing() {
     let env = require!(set_up());
     for kind in [
         "'cut'",
-        r"'delay'\nlatency_ms = 9",
+        r"'delay'\nlatency = 9",
         r"'loss'\nprobability = 0.5",
     ] {
         env.assert_succeeds(&format!(
@@ -89,7 +89,7 @@ fn values_are_not_rounded() {
     );
 
     env.assert_succeeds(
-        r#"sed 's/"loss"/"delay"/; s/probability/latency_ms/' scheduled/rare-loss.toml > s.toml"#,
+        r#"sed 's/"loss"/"delay"/; s/probability/latency/' scheduled/rare-loss.toml > s.toml"#,
     );
     env.assert_prints(
         &format!("splitbrain test s.toml {BROADCAST}"),
@@ -107,7 +107,7 @@ fn shortened_fault_is_reported() {
         "gave up",
     );
 
-    env.assert_succeeds("(sed s/n2/n1/ scheduled/unused-link.toml; echo for_s = 60) > s.toml");
+    env.assert_succeeds("(sed s/n2/n1/ scheduled/unused-link.toml; echo for = 60) > s.toml");
     env.assert_prints(
         &format!("splitbrain test s.toml --seed 1 {BROADCAST}"),
         0,

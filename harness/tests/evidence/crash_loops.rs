@@ -18,7 +18,7 @@ fn worker_that_dies_at_every_start_fails() {
 #[test]
 fn only_crashes_that_end_are_excused() {
     let env = require!(set_up());
-    let kill = "[[fault]]\nkind = 'kill'\nnode = 'worker'\nat_s = 20\nfor_s = 1";
+    let kill = "[[fault]]\nkind = 'kill'\nnode = 'worker'\nat = 20\nfor = 1";
 
     // `$start` is the number of the start, from 1.
     for (crashes_if, test_s, fault, expected) in [
@@ -42,7 +42,7 @@ fn only_crashes_that_end_are_excused() {
             "[[process]]
             name = 'tests'
             phase = 'test'
-            timeout_s = 99
+            timeout = 99
             command = ['sleep', '{test_s}']
 
             [[process]]
@@ -66,7 +66,7 @@ fn report_quotes_a_crash_that_no_fault_explains() {
         [[process]]
         name = 'tests'
         phase = 'test'
-        timeout_s = 99
+        timeout = 99
         command = ['sleep', '40']
 
         [[process]]
@@ -83,8 +83,8 @@ fn report_quotes_a_crash_that_no_fault_explains() {
         [[fault]]
         kind = 'skew'
         node = 'worker'
-        at_s = 22
-        for_s = 5";
+        at = 22
+        for = 5";
 
     let result = run(&env, scenario, "");
 

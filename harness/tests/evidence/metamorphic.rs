@@ -78,7 +78,7 @@ impl Generated {
             padding: "none:0",
             fault: choose(
                 random,
-                &["", "", "kind = 'cut'", "kind = 'delay'; latency_ms = 5"],
+                &["", "", "kind = 'cut'", "kind = 'delay'; latency = 5"],
             ),
             checks,
         }
@@ -114,7 +114,7 @@ impl Generated {
         }
         for check in &self.checks {
             text += &format!(
-                "[[check]]; name = '{}'; within_s = {}; not = {}; {}\n",
+                "[[check]]; name = '{}'; within = {}; not = {}; {}\n",
                 check.name, check.within_s, check.is_negated, check.condition
             );
         }

@@ -25,7 +25,7 @@ serve(add, words)"
     )
 }
 
-const FAULT: &str = "[[fault]]\nat_s = 0.7\nfor_s = 0.5\n";
+const FAULT: &str = "[[fault]]\nat = 0.7\nfor = 0.5\n";
 
 #[test]
 fn server_may_stop_but_not_ignore_the_damage() {
@@ -36,8 +36,8 @@ fn server_may_stop_but_not_ignore_the_damage() {
 
         [[fault]]
         kind = 'power'
-        at_s = 1.1
-        for_s = 0";
+        at = 1.1
+        for = 0";
 
     for (fault, effect) in [
         ("kind = 'corrupt'", "n0 had a bit flipped at offset"),

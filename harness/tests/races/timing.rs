@@ -22,7 +22,7 @@ fn slow_thread_fails_a_test_that_sleeps_but_not_one_that_joins() {
 fn campaign_without_servers_searches_schedules() {
     let env = require!(set_up());
     env.assert_succeeds(
-        "sed -i 's/minutes = 0.1/seeds = 4\\nvary = true/' slow-thread/campaign.toml",
+        "sed -i 's/time_budget = 0.1/seeds = 4\\nvary = true/' slow-thread/campaign.toml",
     );
     env.assert_prints(
         "splitbrain campaign slow-thread/campaign.toml -j1",
@@ -41,7 +41,7 @@ fn stalls_reach_seconds_and_extend_the_timeout() {
         name = 'test'
         phase = 'test'
         command = ['sh', '-c', 'sleep 0.1; sleep 0.1']
-        timeout_s = 0.3",
+        timeout = 0.3",
     );
 
     let tests = env.run_json("test sleep.toml --explore 1 --seed 1 --seeds 20");

@@ -162,7 +162,7 @@ fn broken_scenarios_are_unknown_and_show_the_error() {
         [[fault]]
         kind = 'kill'
         node = 'leader'
-        at_s = 1
+        at = 1
 
         [adapter]";
     let sizes = "node_count = 1\nconcurrency = 3";
@@ -207,7 +207,7 @@ fn adapter_that_stays_disconnected_is_replaced() {
         "db = xmlrpc.client.ServerProxy('http://n0:1')\n        body = {\"type\": \"error\"";
 
     let verdict = starter
-        .with_tables("[[fault]]\nkind = 'kill'\nat_s = 1\nfor_s = 1")
+        .with_tables("[[fault]]\nkind = 'kill'\nat = 1\nfor = 1")
         .edit("adapter.py", "body = {\"type\": \"error\"", broken)
         .edit(
             "adapter.py",
@@ -230,7 +230,7 @@ fn write_that_timed_out_can_still_take_effect() {
     let starter = require!(Starter::new());
 
     let verdict = starter
-        .with_tables("[[fault]]\nkind = 'pause'\nnode = 'n0'\nat_s = 1\nfor_s = 2")
+        .with_tables("[[fault]]\nkind = 'pause'\nnode = 'n0'\nat = 1\nfor = 2")
         .with_case("'read' if 1 < time.monotonic() - START < 3: return dict(type='error', code=11)")
         .edit(
             "adapter.py",
@@ -272,7 +272,7 @@ fn paused_client_sends_nothing_and_does_not_time_out() {
     let starter = require!(Starter::new());
 
     let verdict = starter
-        .with_tables("[[fault]]\nkind = 'pause'\nnode = 'c1'\nat_s = 1\nfor_s = 2")
+        .with_tables("[[fault]]\nkind = 'pause'\nnode = 'c1'\nat = 1\nfor = 2")
         .run("--timeout 500 --concurrency 2 --rate 100");
 
     assert_eq!(verdict["verdict"], "valid", "{verdict:#}");
@@ -294,9 +294,9 @@ fn faults_follow_the_leader_and_cut_adapters_like_their_nodes() {
         [[fault]]
         kind = 'isolate'
         node = 'leader'
-        at_s = 0
-        for_s = 1
-        every_s = 3";
+        at = 0
+        for = 1
+        every = 3";
     let leader_case = "'leader': return {'node': 'n2' if time.monotonic() < START + 1.5 \
                        or sys.argv[1] == '10.0.0.1' else '10.0.0.2'}";
 
@@ -363,13 +363,13 @@ fn node_has_files_a_cached_preparation_and_several_processes() {
         [[fault]]
         kind = 'kill'
         process = 'side'
-        at_s = 1
-        for_s = 0.5
+        at = 1
+        for = 0.5
 
         [[fault]]
         kind = 'kill'
-        at_s = 2
-        for_s = 0.5",
+        at = 2
+        for = 0.5",
     );
 
     let verdict = starter.run("");

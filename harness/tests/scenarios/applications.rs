@@ -96,7 +96,7 @@ fn final_task_is_repeated_until_recovery_is_over() {
         command = ['sh', '-c', 'sleep 5; touch shipped; sleep 99']
 
         {final_task}
-        timeout_s = 1"
+        timeout = 1"
     );
 
     assert_eq!(run(&env, &text, "")["verdict"], "valid");
@@ -110,7 +110,7 @@ fn final_task_is_repeated_until_recovery_is_over() {
 #[test]
 fn scheduled_fault_ends_before_the_final_task() {
     let env = require!(set_up());
-    let fault = "[[fault]]\nkind = 'kill'\nat_s = 0.5\nfor_s = 99\n";
+    let fault = "[[fault]]\nkind = 'kill'\nat = 0.5\nfor = 99\n";
     let text = [
         API,
         fault,

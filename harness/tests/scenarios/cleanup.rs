@@ -81,13 +81,13 @@ impl LeakyCluster {
             command = ['python3', 'main.py']
             needs = ['server']
             env = {env}
-            timeout_s = 20
+            timeout = 20
 
             [[check]]
             name = 'ends'
             process = 'client'
             exit = 0
-            within_s = 0"
+            within = 0"
         );
 
         let mut fixture = ClusterFixture::from_scenario(name, &scenario).with_clock("real");

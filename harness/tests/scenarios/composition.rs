@@ -137,7 +137,7 @@ fn stdio_nodes_take_scheduled_faults_and_final_checks() {
     ";
     let node = "--bin splitbrain -- node g-set";
 
-    let healed = run(&env, &format!("{scenario}at_s = 0.5\n"), node);
+    let healed = run(&env, &format!("{scenario}at = 0.5\n"), node);
     assert_checks_pass(&healed);
 
     let permanent = run(&env, scenario, node);
@@ -186,8 +186,8 @@ fn message_workload_runs_over_http_and_over_stdio_next_to_a_server() {
         [[fault]]
         kind = 'kill'
         node = 'db'
-        at_s = 2
-        for_s = 0.2";
+        at = 2
+        for = 0.2";
 
     for tables in [over_http, over_stdio] {
         let scenario = format!("workload = 'g-counter'\n{tables}");
@@ -221,7 +221,7 @@ fn http_workload_runs_through_an_adapter() {
         [[fault]]
         kind = 'isolate'
         node = 'n0'
-        at_s = 0.5";
+        at = 0.5";
 
     let verdict = run(&env, scenario, "");
     assert_checks_pass(&verdict);

@@ -103,7 +103,7 @@ fn black_hole_causes_a_timeout() {
 #[test]
 fn delay_applies_in_both_directions() {
     assert_conforms(&Case {
-        fault: "kind = 'delay'\nlatency_ms = 150",
+        fault: "kind = 'delay'\nlatency = 150",
         min_s: 0.3,
         ..HEALTHY
     });

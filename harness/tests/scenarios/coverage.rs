@@ -85,7 +85,7 @@ def add(element):
     print(element, file=open('log', 'a'))
 open('log', 'a')
 serve(add, lambda: map(int, open('log')))";
-    let kill_at = |at_s| format!("rate = 80\n[[fault]]\nkind = 'kill'\nat_s = {at_s}");
+    let kill_at = |at_s| format!("rate = 80\n[[fault]]\nkind = 'kill'\nat = {at_s}");
 
     let early_kill = run_set_server(&env, code, &kill_at(0.1));
     assert_unknown(&early_kill, "coverage", "only");
@@ -103,7 +103,7 @@ def refuse():
 is_restart = os.path.exists('started')
 open('started', 'w')
 serve(read=refuse if is_restart else None)";
-    let kill = "[[fault]]\nkind = 'kill'\nat_s = 0.5\nfor_s = 0.1";
+    let kill = "[[fault]]\nkind = 'kill'\nat = 0.5\nfor = 0.1";
 
     let verdict = run_set_server(&env, code, kill);
 
@@ -170,7 +170,7 @@ if not os.path.exists('config'):
 assert open('config').read() == 'text'
 log = os.open('log', os.O_CREAT | os.O_WRONLY | os.O_APPEND | os.O_SYNC)
 serve(lambda element: os.write(log, b'%d\n' % element), lambda: map(int, open('log')))";
-    let power = "[[fault]]\nkind = 'power'\nat_s = 1\nfor_s = 0.1";
+    let power = "[[fault]]\nkind = 'power'\nat = 1\nfor = 0.1";
 
     assert_eq!(run_set_server(&env, code, power)["verdict"], "valid");
 
@@ -184,7 +184,7 @@ fn minimal_campaign_injects_faults_into_a_server() {
     assert_eq!(run_set_server(&env, "serve()", "")["verdict"], "valid");
     env.write(
         "c.toml",
-        "campaign = { name = 'c', minutes = 5 }\nrun = [{ workload = 's.toml' }]",
+        "campaign = { name = 'c', time_budget = 5 }\nrun = [{ workload = 's.toml' }]",
     );
 
     let campaign = env.run_json("campaign c.toml --fail-fast");
@@ -259,7 +259,7 @@ fn run_line_with_cut(env: &TestEnv, to: &str, flags: &str) -> Value {
         kind = 'cut'
         from = 'n0'
         to = '{to}'
-        at_s = 0.1"
+        at = 0.1"
     );
     let args = format!("{flags} --bin splitbrain -- node broadcast");
     run(env, &scenario, &args)

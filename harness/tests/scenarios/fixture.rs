@@ -28,7 +28,7 @@ to = 'peer2'
 [[check]]
 name = 'both writes are read'
 points = 10
-within_s = 0
+within = 0
 file = 'client/result.txt'
 equals = "k1=alpha\nk2=beta"
 "#;

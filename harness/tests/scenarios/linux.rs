@@ -58,7 +58,7 @@ fn faults_apply_to_datagrams() {
         ("'duplicate'", "duplicated"),
         ("'reorder'", "reordered"),
     ] {
-        let fault_keys = format!("for_s = 1\nkind = {fault}");
+        let fault_keys = format!("for = 1\nkind = {fault}");
 
         let verdict = run(&env, &scenario("exchange()", &fault_keys, expected), "");
 
@@ -98,7 +98,7 @@ listener = create_server(('', 7001))
 if gethostname() == 'n1':
     keepalive()
     open('seen', 'w').write('ok')";
-    let partition = "kind = 'partition'\nat_s = 5\nfor_s = 9";
+    let partition = "kind = 'partition'\nat = 5\nfor = 9";
 
     let verdict = run(&env, &scenario(code, partition, "ok"), "");
 

@@ -60,7 +60,7 @@ while True:
         open('reached', 'w').write(str(server.accept()))
     except BlockingIOError:
         pass";
-    let victim = single_process(listener, "timeout_s = 80000", "exit = 0");
+    let victim = single_process(listener, "timeout = 80000", "exit = 0");
     let running = victim.start();
     wait_until("the victim's listener", || {
         victim.has_written("client/ready")

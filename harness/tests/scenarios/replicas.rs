@@ -40,14 +40,14 @@ text = '''{"key":"old","value":"kept","version":"7-peer1"}
 [[fault]]
 kind = "kill"
 node = "all"
-at_s = 5
-for_s = 1
+at = 5
+for = 1
 
 [[fault]]
 kind = "cut"
 from = "peer0"
 to = ["peer1", "peer2"]
-at_s = 10
+at = 10
 
 [[check]]
 name = "api"

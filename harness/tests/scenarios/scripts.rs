@@ -43,8 +43,8 @@ fn invocations(options: RunOptions) -> String {
 }
 
 const SCRIPT: &str = "request = [
-    { at_s = 1.5, body = { type = 'read' } },
-    { to = 'n1', every_s = 1, count = 2, body = { type = 'add', element = '{int}' } },
+    { at = 1.5, body = { type = 'read' } },
+    { to = 'n1', every = 1, count = 2, body = { type = 'add', element = '{int}' } },
 ]\n";
 
 #[test]
@@ -53,7 +53,7 @@ fn requests_are_sent_on_time_or_as_soon_as_the_client_is_free() {
 
     assert_eq!(run(""), "0 n1 add, 10 n1 add, 15 n0 read, 15 n1 read");
 
-    let pause = "fault = [{ kind = 'pause', node = 'n1', at_s = 0.5 }]";
+    let pause = "fault = [{ kind = 'pause', node = 'n1', at = 0.5 }]";
     assert_eq!(run(pause), "0 n1 add, 10 n1 add, 15 n0 read, 30 n1 read");
 }
 
@@ -74,7 +74,7 @@ fn calibration_stretches_the_script() {
 fn check_that_a_script_leaves_out_is_untested() {
     let script = "request = [
         { to = 'n0', body = { type = 'write', key = 'x', value = 'a' } },
-        { at_s = 1, body = { type = 'kv_read', key = 'x' } },
+        { at = 1, body = { type = 'kv_read', key = 'x' } },
     ]";
     let options = options("lww-kv", script).unwrap();
 
@@ -114,11 +114,7 @@ fn script_that_cannot_be_followed_is_refused() {
             "body = { type = 'read' }, to = 'n2'",
             "unknown node",
         ),
-        (
-            "g-set",
-            "body = { type = 'read' }, at_s = 3",
-            "never be sent",
-        ),
+        ("g-set", "body = { type = 'read' }, at = 3", "never be sent"),
         (
             "g-set",
             "body = { type = 'read' }, count = 3",

@@ -115,8 +115,8 @@ fn assertion_survives_power_loss() {
 
         [[fault]]
         kind = 'power'
-        at_s = 90.1
-        for_s = 0.1
+        at = 90.1
+        for = 0.1
 
         {final_task}"
     );

@@ -216,7 +216,7 @@ fn serf_detects_a_partition_by_udp() {
         "s.toml",
         "scenario = { name = 'serf' }
         options = { node_count = 3 }
-        fault = [{ kind = 'isolate', node = 'n2', at_s = 5, for_s = 30 }]
+        fault = [{ kind = 'isolate', node = 'n2', at = 5, for = 30 }]
 
         [[process]]
         name = 'serf'

@@ -124,7 +124,7 @@ fn cut_off_reader(peer0_cut_keys: &str) -> String {
         kind = 'cut'
         from = 'peer1'
         to = 'peer2'
-        at_s = 0.3"
+        at = 0.3"
     )
 }
 
@@ -139,7 +139,7 @@ fn stale_read_is_linked_to_journal_messages() {
         "peer2 never gets a value: {verdict:#}"
     );
 
-    let verdict = run(dir.path(), &cut_off_reader("at_s = 0.3"), Some("read-one"));
+    let verdict = run(dir.path(), &cut_off_reader("at = 0.3"), Some("read-one"));
     let consistency = find_check(&verdict, "consistency");
     assert_eq!(consistency["verdict"], "invalid", "{verdict:#}");
     assert_eq!(check_level(&verdict, "regular"), "invalid");

@@ -65,8 +65,8 @@ fn hostile_class_ends_with_the_right_scores(course: &Course) {
         [[item.fault]]
         kind = 'power'
         node = 'n0'
-        at_s = 0.3
-        for_s = 0.1";
+        at = 0.3
+        for = 0.1";
     let items = echo_item("one", 1, "") + &echo_item("two", 2, power_loss);
     course.write_suite(&items);
     for (student, attack, _) in NODE_ATTACKS.iter().chain(&HONEST) {

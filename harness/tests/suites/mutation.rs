@@ -119,7 +119,7 @@ fn variant_survives_if_no_item_triggers_it() {
 fn unexpected_outcome_requires_recorded_reason() {
     let env = require!(TestEnv::new());
     let args = "./suite.toml --variant stale-reads --variant slow-start";
-    let item = "node_count = 1\ninit_timeout = 1000\n[variant.slow-start]\ndelay_ms = 2000";
+    let item = "node_count = 1\ninit_timeout = 1000\n[variant.slow-start]\ndelay = 2000";
     write_suite(&env, "echo", item);
     let unexplained = json!({"stale-reads": "survived", "slow-start": "failed"});
     assert_eq!(run_check_suite(&env, args, 1), unexplained);
@@ -132,7 +132,7 @@ fn unexpected_outcome_requires_recorded_reason() {
 
 /// Returns the result of the `no-resend` variant in a suite with one scripted add and one `fault`.
 fn check_no_resend(env: &TestEnv, fault: &str) -> Value {
-    let script = "request = [{ to = 'n0', body = { type = 'add', delta = 1 }, at_s = 0.5 }]";
+    let script = "request = [{ to = 'n0', body = { type = 'add', delta = 1 }, at = 0.5 }]";
     let keys = format!("node_count = 2\nrecovery = 5\n{script}\nfault = [{fault}]");
     write_suite(env, "g-counter", &keys);
     env.assert_succeeds("sed -i /^rate/d suite.toml");
@@ -145,7 +145,7 @@ fn check_no_resend(env: &TestEnv, fault: &str) -> Value {
 fn item_that_catches_a_variant_by_luck_is_unstable() {
     let env = require!(TestEnv::new());
 
-    let random_loss = "{ kind = 'loss', from = 'n0', to = 'n1', probability = 0.5, at_s = 0 }";
+    let random_loss = "{ kind = 'loss', from = 'n0', to = 'n1', probability = 0.5, at = 0 }";
     let lucky = check_no_resend(&env, random_loss);
     assert_eq!(lucky["outcome"], "survived");
     assert_eq!(lucky["unstable"][0]["id"], "run");

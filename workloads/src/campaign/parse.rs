@@ -49,7 +49,6 @@ struct CampaignSection {
     /// Time budget in minutes. No new run starts after it expires.
     #[serde(default, rename = "time_budget", with = "Minutes::<Option<f64>>")]
     #[schemars(range(min = MIN_POSITIVE, max = 1_000_000))]
-    #[schemars(extend("x-alias" = "minutes"))]
     minutes: Option<f64>,
     /// Fraction of runs that may fail for each combination of program and options.
     #[schemars(range(min = 0, max = 1))]

@@ -69,7 +69,7 @@ fn runs_are_independent_and_cover_fault_subsets() {
 
 #[test]
 fn shares_time_fairly_and_favors_failing_cells() {
-    let campaign = parse("minutes = 1", RUN).expect("a campaign");
+    let campaign = parse("time_budget = 1", RUN).expect("a campaign");
     let mut schedule = CampaignScheduler::new(&campaign, |cell, _| cell < 4, |_| false);
 
     // Cells 0 and 1 belong to a fast program, and cells 2 and 3 to a slow one.
@@ -167,7 +167,7 @@ fn searched_options(keys: &str) -> Vec<RunOptions> {
 
 fn options_for_profile(keys: &str, profile: Profile) -> Vec<RunOptions> {
     let text = format!(
-        "campaign = {{ name = 'n', minutes = 1 }}
+        "campaign = {{ name = 'n', time_budget = 1 }}
         [[run]]
         workload = 'redis-sentinel'
         nemesis = ['kill', 'loss', 'pause']

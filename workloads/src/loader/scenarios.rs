@@ -173,10 +173,6 @@ fn table_with(key: &str, value: Value) -> Table {
 
 fn merge(base: &mut Table, additions: Table) {
     for (key, value) in additions {
-        // A rule of the base may use the alias, and must not end up with both keys.
-        if key == "within" {
-            base.remove("within_s");
-        }
         match (base.get_mut(&key), value) {
             (Some(Value::Table(table)), Value::Table(added)) => merge(table, added),
             (Some(Value::Array(items)), Value::Array(added))

@@ -218,7 +218,7 @@ fn rejects_files_that_would_fail_silently() {
         "different objects",
     );
     assert_error(
-        &format!("{rule}one = '{{x}}'\nwithin_s = 1"),
+        &format!("{rule}one = '{{x}}'\nwithin = 1"),
         "`within` has no effect with `one`",
     );
     assert_error(

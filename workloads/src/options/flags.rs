@@ -15,11 +15,14 @@ const KEYS_WITH_FLAGS: &str = "availability concurrency duplicate explore \
     max_writes_per_key nemesis nemesis_interval nemesis_target node_count rate recovery \
     stop_on_violation time_limit timeout topology without";
 
+/// Maelstrom's name for the option `level`.
+pub(crate) const MAELSTROM_LEVEL_KEY: &str = "consistency_models";
+
 /// Resolves the alias of an option. Returns any other key unchanged.
 #[must_use]
 pub fn canonical_key(key: &str) -> &str {
     match key {
-        "consistency_models" => "level",
+        MAELSTROM_LEVEL_KEY => "level",
         _ => key,
     }
 }

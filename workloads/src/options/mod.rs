@@ -29,6 +29,7 @@ pub use date::StartDate;
 pub use error::{
     AssignError, ParseOptionError, UnknownNameError, similar_names, unknown_name_message,
 };
+pub(crate) use flags::MAELSTROM_LEVEL_KEY;
 pub use flags::{argument_name, canonical_key};
 pub use keywords::{LatencyDist, Liveness, NemesisTarget, Topology};
 pub use range::{
@@ -123,7 +124,6 @@ pub struct RunOptions {
     /// The consistency or isolation levels that the history must satisfy. Defaults to the
     /// workload's level.
     #[serde(alias = "consistency_models")]
-    #[schemars(extend("x-alias" = "consistency_models"))]
     pub level: Option<ConsistencyModels>,
     /// Probability that a message between nodes is dropped.
     pub loss: f64,

@@ -52,7 +52,6 @@ pub(crate) struct RawRule {
     /// The rule's time window, in seconds.
     #[serde(default, rename = "within", with = "Seconds::<Option<f64>>")]
     #[schemars(range(min = MIN_POSITIVE, max = MAX_DURATION_S))]
-    #[schemars(extend("x-alias" = "within_s"))]
     within_s: Option<f64>,
     /// Whether the rule applies only to the final operations, before which the nodes get time to
     /// converge.

@@ -219,7 +219,7 @@ fn needs_counts_distinct_nodes_and_matches_embedded_numbers() {
         &[("n1>n0 b x=slot-7; n0>c1 a x=7", Valid)],
     );
     assert_verdicts(
-        "needs = {type='b', src='{x}'}; within_s = 1",
+        "needs = {type='b', src='{x}'}; within = 1",
         &[
             ("n1~n0 b; wait 2000; deliver 0; n0>c1 a x=n1", Valid),
             ("n1>n0 b; wait 2000; n2>n0 b; n0>c1 a x=n1", Invalid),
@@ -264,7 +264,7 @@ fn at_most_limits_counts_and_sums() {
 #[test]
 fn leads_to_requires_follow_up_unless_fault_is_active() {
     assert_verdicts(
-        "leads_to = B; within_s = 1",
+        "leads_to = B; within = 1",
         &[
             ("n0>c1 a x=1; wait 2000; n0>c1 b x=2", Invalid),
             ("n0>n1 a x=1; wait 2000; n1>n0 b x=1", Invalid),
@@ -401,7 +401,7 @@ fn excuse_for_a_late_message_expires() {
     let on_time = "c1>n0 a x=0; n0>c1 b x=0";
     let late = "c1>n0 a x=1; wait 2000; n0>c1 b x=1";
     assert_verdicts(
-        "leads_to = B; within_s = 1",
+        "leads_to = B; within = 1",
         &[
             (&format!("{on_time}; fault on; {late}"), Valid),
             (&format!("{on_time}; fault on; fault off; {late}"), Valid),
@@ -418,7 +418,7 @@ fn excuse_for_a_late_message_expires() {
 fn deadline_after_the_end_of_the_run_is_unknown() {
     let waiting_for = |ms| format!("c1>n0 a x=0; n0>c1 b x=0; c1>n0 a x=1; wait {ms}; n0>n1 c");
     assert_verdicts(
-        "leads_to = B; within_s = 60",
+        "leads_to = B; within = 60",
         &[
             (&waiting_for(100), Valid),
             (&waiting_for(10_000), Unknown),

@@ -121,7 +121,7 @@ fn item_extends_its_scenario() {
     let suite = parse(
         "[suite]\nname='s'\ntitle='t'\nworkload='quorum-kv'\n\
          [[item]]\nid='a'\nkind='run'\nscenario='quorum-kv-http'\ntime_limit=30\n\
-         [[item.fault]]\nkind='kill'\nat_s=20\n",
+         [[item.fault]]\nkind='kill'\nat=20\n",
     )
     .expect("the suite is valid");
 

@@ -138,7 +138,6 @@ pub struct VariantTable {
     /// The delay of a slow or batching variant in milliseconds, instead of the default.
     #[serde(default, rename = "delay", with = "Millis::<Option<u64>>")]
     #[schemars(range(min = 1, max = 3_600_000))]
-    #[schemars(extend("x-alias" = "delay_ms"))]
     pub delay_ms: Option<u64>,
     /// The items of the suite to which this table applies. The default is all items.
     #[serde(default)]

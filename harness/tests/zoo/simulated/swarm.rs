@@ -41,7 +41,7 @@ fn swarm_cell(node: &str, keys: &str) -> MatrixCell {
     let text = format!(
         "[campaign]\n\
          name = 'c'\n\
-         minutes = 1\n\
+         time_budget = 1\n\
          [[program]]\n\
          name = 'p'\n\
          bin = 'p'\n\
@@ -328,7 +328,7 @@ fn minimal_campaign_plans_faults_for_every_workload_and_scenario() {
         .map(|scenario| scenario.name);
     for name in workloads::workload_names().chain(scenarios) {
         let text = format!(
-            "campaign = {{ name = 'c', minutes = 1 }}\n\
+            "campaign = {{ name = 'c', time_budget = 1 }}\n\
              program = [{{ name = 'p', bin = 'p' }}]\n\
              run = [{{ workload = '{name}' }}]"
         );

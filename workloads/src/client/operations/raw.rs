@@ -61,7 +61,6 @@ pub(crate) struct RawOp {
     /// expires. No message is sent.
     #[serde(default, rename = "expires", with = "Millis::<Option<u64>>")]
     #[schemars(range(min = 1, max = MAX_DURATION_MS))]
-    #[schemars(extend("x-alias" = "expires_ms"))]
     pub(super) expires_ms: Option<u64>,
     /// For an operation without a model: whether it is read-only, so a timeout counts as a failure.
     #[serde(default)]

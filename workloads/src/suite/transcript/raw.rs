@@ -44,12 +44,10 @@ pub(crate) struct RawCase {
     /// multiple nodes.
     #[serde(default, rename = "pause", with = "Millis::<Option<u64>>")]
     #[schemars(range(min = 0, max = 10_000))]
-    #[schemars(extend("x-alias" = "pause_ms"))]
     pause_ms: Option<u64>,
     /// The timeout in milliseconds, excluding pauses.
     #[serde(default, rename = "timeout", with = "Millis::<Option<u64>>")]
     #[schemars(range(min = 1, max = MAX_DURATION_MS), extend("default" = DEFAULT_TIMEOUT_MS))]
-    #[schemars(extend("x-alias" = "timeout_ms"))]
     timeout_ms: Option<u64>,
 }
 

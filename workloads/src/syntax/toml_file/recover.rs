@@ -7,8 +7,9 @@ use serde_json::Value;
 use toml::Spanned;
 use toml::de::{DeArray, DeInteger, DeTable, DeValue};
 
-use super::validate::{alias_of, describe_mismatch, list_of, matches_schema, table_variants};
+use super::validate::{describe_mismatch, list_of, matches_schema, table_variants};
 use super::{SpannedValue, TomlFile};
+use crate::options::{MAELSTROM_LEVEL_KEY, canonical_key};
 use crate::options::{similar_names, unknown_name_message};
 
 impl<'a> TomlFile<'a> {
@@ -72,7 +73,7 @@ impl<'a> TomlFile<'a> {
         let errors_before = self.errors.len();
         let schema = self.select_variant(path, variants, &table, &span)?;
         let known = &schema["properties"];
-        self.resolve_aliases(known, &mut table);
+        rename_maelstrom_key(known, &mut table);
 
         let mut valid = placeholder_table(schema);
         for key in valid.keys().map(Spanned::get_ref) {
@@ -102,25 +103,6 @@ impl<'a> TomlFile<'a> {
             span
         };
         Some(Spanned::new(span, DeValue::Table(valid)))
-    }
-
-    /// Gives each key that is an alias its documented name, which is all that later steps see.
-    fn resolve_aliases(&mut self, properties: &Value, table: &mut DeTable<'a>) {
-        for (name, schema) in properties.as_object().into_iter().flatten() {
-            let Some(alias) = alias_of(schema) else {
-                continue;
-            };
-            let Some((key, value)) = table.remove_entry(alias) else {
-                continue;
-            };
-
-            if table.contains_key(name.as_str()) {
-                let message = format!("`{alias}` is another name for `{name}`: remove one of them");
-                self.error(key.span(), message);
-            } else {
-                table.insert(Spanned::new(key.span(), name.clone().into()), value);
-            }
-        }
     }
 
     /// Returns the variant that the table's `kind` key selects. Reports an error if the key is
@@ -153,6 +135,17 @@ impl<'a> TomlFile<'a> {
         let message = unknown_name_message(&format!("{path} kind"), kind, known);
         self.error(given.span(), message);
         None
+    }
+}
+
+/// Gives Maelstrom's key for the level its documented name, which is all that later steps see.
+fn rename_maelstrom_key(properties: &Value, table: &mut DeTable<'_>) {
+    let name = canonical_key(MAELSTROM_LEVEL_KEY);
+    if properties.get(name).is_none() || table.contains_key(name) {
+        return;
+    }
+    if let Some((key, value)) = table.remove_entry(MAELSTROM_LEVEL_KEY) {
+        table.insert(Spanned::new(key.span(), name.into()), value);
     }
 }
 

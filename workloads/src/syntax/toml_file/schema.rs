@@ -3,9 +3,7 @@
 use schemars::generate::SchemaSettings;
 use schemars::transform::transform_subschemas;
 use schemars::{JsonSchema, Schema};
-use serde_json::{Map, Value, json};
-
-use super::validate::alias_of;
+use serde_json::{Value, json};
 
 /// Returns the JSON Schema of `T`, with subschemas inlined and unknown keys forbidden in every
 /// table.
@@ -28,30 +26,10 @@ fn deny_unknown_keys(schema: &mut Schema) {
             distribute_to_variants(schema, variants);
         } else {
             schema.insert("additionalProperties".to_owned(), json!(false));
-            allow_aliases(schema);
         }
     }
 
     transform_subschemas(&mut deny_unknown_keys, schema);
-}
-
-/// Lets editors accept the aliases of a table's keys, without offering them.
-fn allow_aliases(schema: &mut Schema) {
-    let Some(Value::Object(properties)) = schema.get("properties") else {
-        return;
-    };
-
-    let mut aliases = Map::new();
-    for property in properties.values() {
-        if let Some(alias) = alias_of(property) {
-            let mut deprecated = property.clone();
-            deprecated["deprecated"] = true.into();
-            aliases.insert(format!("^{alias}$"), deprecated);
-        }
-    }
-    if !aliases.is_empty() {
-        schema.insert("patternProperties".to_owned(), aliases.into());
-    }
 }
 
 /// Removes a default that is null, zero, false or empty.

@@ -42,21 +42,19 @@ fn every_duration_takes_a_unit() {
 
 #[test]
 fn aliases_and_bare_numbers_keep_their_meaning() {
-    let validator = jsonschema::validator_for(&campaign::schema()).unwrap();
     let parse = |budget: &str, options: &str| {
         let text = format!(
             "campaign = {{ name = 'c', {budget} }}
              program = [{{ name = 'p', bin = 'p' }}]
              run = [{{ workload = 'lin-kv', {options} }}]"
         );
-        assert!(validator.is_valid(&toml::from_str(&text).unwrap()));
         let campaign = Campaign::parse(&text, Seed(1), &resolve_built_in).unwrap();
         format!("{campaign:?}")
     };
 
     assert_eq!(
         parse(
-            "minutes = 1.5",
+            "time_budget = 1.5",
             "consistency_models = 'causal', timeout = [200, 1000], recovery = 60"
         ),
         parse(

@@ -72,11 +72,6 @@ fn allows_string(schema: &Value, text: &str) -> bool {
     matches_pattern && (allowed.is_empty() || allowed.contains(&text))
 }
 
-/// Returns the undocumented second name of the key that has this `schema`.
-pub(super) fn alias_of(schema: &Value) -> Option<&str> {
-    single_value(schema)["x-alias"].as_str()
-}
-
 /// Returns the schema of one value, for a key that takes a list too, as in a campaign's run.
 fn single_value(schema: &Value) -> &Value {
     match list_of(schema, "anyOf").first() {

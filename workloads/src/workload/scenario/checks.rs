@@ -153,7 +153,6 @@ pub(crate) struct RawCheck {
         with = "Seconds::<f64>"
     )]
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
-    #[schemars(extend("x-alias" = "within_s"))]
     within_s: f64,
     /// The file to check, relative to the node's directory, or to the copy of the project if the
     /// node's processes have a `dir`.

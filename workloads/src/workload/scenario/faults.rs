@@ -61,7 +61,6 @@ pub(crate) struct RawFault {
     /// The latency that a `delay` or a `slow-disk` adds, in milliseconds.
     #[serde(default, rename = "latency", with = "Millis::<Option<f64>>")]
     #[schemars(range(min = MIN_POSITIVE, max = MAX_RATE))]
-    #[schemars(extend("x-alias" = "latency_ms"))]
     latency_ms: Option<f64>,
     /// The probability that a `loss` drops a connection or a message.
     #[schemars(range(min = MIN_POSITIVE, max = 1))]
@@ -78,7 +77,6 @@ pub(crate) struct RawFault {
     /// active from the beginning.
     #[serde(default, rename = "at", with = "Seconds::<Option<f64>>")]
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
-    #[schemars(extend("x-alias" = "at_s"))]
     at_s: Option<f64>,
     /// Makes a `power` fault wait for the next sync of its nodes, for up to a second after `at`.
     #[serde(default)]
@@ -88,14 +86,12 @@ pub(crate) struct RawFault {
     /// The duration in seconds.
     #[serde(default, rename = "for", with = "Seconds::<Option<f64>>")]
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
-    #[schemars(extend("x-alias" = "for_s"))]
     for_s: Option<f64>,
     /// Heals the fault after a number of further HTTP responses on a link.
     until_responses: Option<ResponseCount>,
     /// The period in seconds with which the fault repeats until `time_limit`.
     #[serde(default, rename = "every", with = "Seconds::<Option<f64>>")]
     #[schemars(range(min = 0.1, max = MAX_DURATION_S))]
-    #[schemars(extend("x-alias" = "every_s"))]
     every_s: Option<f64>,
     /// A foreground process. The fault is active while that process runs.
     during: Option<String>,

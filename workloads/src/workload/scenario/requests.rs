@@ -36,12 +36,10 @@ pub(crate) struct RawRequest {
     /// The time, in seconds after the nodes are ready.
     #[serde(default, rename = "at", with = "Seconds::<f64>")]
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
-    #[schemars(extend("x-alias" = "at_s"))]
     at_s: f64,
     /// The period in seconds with which the request repeats until `time_limit`.
     #[serde(default, rename = "every", with = "Seconds::<Option<f64>>")]
     #[schemars(range(min = 0.001, max = MAX_DURATION_S))]
-    #[schemars(extend("x-alias" = "every_s"))]
     every_s: Option<f64>,
     /// The maximum number of times that a repeated request is sent to each node.
     #[schemars(range(min = 1, max = MAX_REQUESTS))]

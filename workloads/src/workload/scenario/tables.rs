@@ -95,7 +95,6 @@ pub struct Process {
     /// faults have ended. The final tasks and the checks then wait for its exit.
     #[serde(default, rename = "sigterm_after", with = "Seconds::<Option<f64>>")]
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
-    #[schemars(extend("x-alias" = "sigterm_after_s"))]
     pub(super) sigterm_after_s: Option<f64>,
     /// Whether the process runs until the end of the run. Otherwise it runs once, after the
     /// background processes are ready and the previous foreground process has exited.
@@ -118,7 +117,6 @@ pub struct Process {
     /// `time_limit` for a test that has a `dir` and is the only process.
     #[serde(default, rename = "timeout", with = "Seconds::<Option<f64>>")]
     #[schemars(range(min = 0, max = MAX_DURATION_S))]
-    #[schemars(extend("x-alias" = "timeout_s"))]
     pub(super) timeout_s: Option<f64>,
     /// Whether a foreground process may be stopped after `timeout` without failing the run.
     #[serde(default)]

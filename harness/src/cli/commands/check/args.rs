@@ -43,7 +43,7 @@ pub(crate) struct CheckArgs {
     pub(super) all_levels: bool,
 
     /// Allow one anomaly of transactions or of Kafka, such as `internal`.
-    #[arg(long, alias = "without", value_name = "ANOMALY")]
+    #[arg(long, value_name = "ANOMALY")]
     pub(super) allow: Option<String>,
 
     /// Whether to read values as Jepsen's independent [key, value] pairs [default: detected]
@@ -92,7 +92,7 @@ pub(crate) struct CheckArgs {
     pub(super) timeout: Option<Duration>,
 
     /// Memory limit for the search, in MiB.
-    #[arg(long, alias = "memory-limit", value_name = "MIB")]
+    #[arg(long, value_name = "MIB")]
     #[arg(default_value_t = DEFAULT_SEARCH_MEMORY_MIB)]
     pub(super) search_memory: usize,
 

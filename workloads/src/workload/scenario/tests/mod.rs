@@ -193,7 +193,7 @@ fn fault_has_a_start_and_an_end() {
         (cut, String::new(), FaultStart::Boot, FaultEnd::Open),
         (
             cut,
-            "at_s = 2\nfor_s = 3".into(),
+            "at = 2\nfor = 3".into(),
             FaultStart::Seconds(2.0),
             FaultEnd::Seconds(3.0),
         ),
