@@ -1,4 +1,4 @@
-//! End-to-end tests of grading a class, including the Gradescope and GitHub Classroom integrations.
+//! End-to-end tests of grading a class, including the integrations with Gradescope and GitHub.
 
 use serde_json::{Value, json};
 use support::test_env::TestEnv;
@@ -72,7 +72,7 @@ fn github_action_blocks_workflow_command_injection() {
         "#!/bin/sh\nprintf '::notice::mine\\n##[error]mine\\n' | tee /dev/stderr; exit 1",
     );
     let action = "
-        export COMMAND=grade ARGS='echo --classroom --bin ./evil' GITHUB_STEP_SUMMARY=summary
+        export COMMAND=grade ARGS='echo --bin ./evil' GITHUB_STEP_SUMMARY=summary
         sed -n 's/run: splitbrain/splitbrain/p' $ROOT/action.yml | bash 2>&1";
 
     let output = env.assert_exits(action, 1).stdout;
@@ -85,15 +85,10 @@ fn github_action_blocks_workflow_command_injection() {
         .map(str::trim)
         .filter(|line| line.starts_with("::"))
         .collect();
+    assert!(!commands.is_empty(), "{output}");
     for command in &commands {
-        let is_from_grader = command.starts_with("::error title=echo")
-            || command.starts_with("::notice title=Autograding");
-        assert!(is_from_grader, "{output}");
+        assert!(command.starts_with("::error title=echo"), "{output}");
     }
-    assert!(
-        commands.iter().any(|line| line.ends_with("Points 0/100")),
-        "{output}"
-    );
     assert!(env.stdout("cat summary").contains("0 of 100 points"));
 }
 

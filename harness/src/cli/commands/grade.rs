@@ -148,8 +148,8 @@ impl GradeArgs {
         Ok(())
     }
 
-    /// Returns the trust in the programs. On Gradescope or GitHub Classroom, `--bin` is a student's
-    /// submission, unless the user names Splitbrain itself to try the setup with a reference node.
+    /// Returns the trust in the programs. On Gradescope, `--bin` is a student's submission, unless
+    /// the user names Splitbrain itself to try the setup with a reference node.
     fn trust(&self) -> Trust {
         let current_exe = std::env::current_exe().ok();
         let is_splitbrain = match &self.program.bin {

@@ -27,7 +27,7 @@ pub(crate) struct ReportArgs {
     results: Vec<PathBuf>,
 
     /// Compare RUN with the earlier result in DIR, and exit with 1 on any regression.
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["events", "github", "classroom"])]
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["events", "github"])]
     compare: Option<PathBuf>,
 
     /// Pack a run into one .tar.zst file.

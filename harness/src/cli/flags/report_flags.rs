@@ -59,16 +59,12 @@ pub(crate) struct ReportFlags {
     /// Print GitHub Actions annotations and append to the step summary.
     #[arg(long)]
     github: bool,
-
-    /// Print the score for GitHub Classroom.
-    #[arg(long)]
-    classroom: bool,
 }
 
 /// Hides `arg` if it exports points. See [`ReportFlags::refuse_scores`].
 pub(crate) fn hide_score_flag(arg: Arg) -> Arg {
     match arg.get_long() {
-        Some("gradescope" | "classroom") => arg.hide(true),
+        Some("gradescope") => arg.hide(true),
         _ => arg,
     }
 }
@@ -152,20 +148,16 @@ impl ReportFlags {
         flags.into_iter().filter_map(Option::clone).collect()
     }
 
-    /// Returns whether a score for Gradescope or GitHub Classroom is requested.
+    /// Returns whether a score for Gradescope is requested.
     pub(crate) fn is_for_autograder(&self) -> bool {
-        self.gradescope.is_some() || self.classroom
+        self.gradescope.is_some()
     }
 
     /// Returns a usage error if a flag exports points. Call this for a result that is not a grade.
     pub(crate) fn refuse_scores(&self) -> Result<(), FatalError> {
-        const REASON: &str = "only the results of `grade` have a score";
-
-        if self.gradescope.is_some() {
-            return Err(FatalError::ignored_flag("--gradescope", REASON));
-        }
-        if self.classroom {
-            return Err(FatalError::ignored_flag("--classroom", REASON));
+        if self.is_for_autograder() {
+            let reason = "only the results of `grade` have a score";
+            return Err(FatalError::ignored_flag("--gradescope", reason));
         }
         Ok(())
     }
@@ -285,10 +277,6 @@ impl ReportFlags {
                 let remaining_bytes = MAX_SUMMARY_BYTES.saturating_sub(used_bytes);
                 append_to_file(&file, &report.to_markdown(remaining_bytes as usize))?;
             }
-        }
-
-        if self.classroom {
-            output.print_ci_commands(&report.to_classroom(), format)?;
         }
         files_result
     }

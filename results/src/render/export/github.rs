@@ -1,7 +1,6 @@
 //! GitHub Actions workflow commands, and escaping that keeps other output from being run as one.
 
 use checker::Verdict;
-use serde_json::json;
 
 use super::report::{ReportCase, TestReport};
 use crate::quote::escape_and_truncate_middle;
@@ -68,22 +67,5 @@ impl TestReport {
             }
         }
         text
-    }
-
-    /// Renders the two notices from which GitHub Classroom reads the score, or an error if there is
-    /// no score.
-    #[must_use]
-    pub fn to_classroom(&self) -> String {
-        if self.not_graded {
-            return workflow_command("error", "Not graded", "The autograder could not finish.");
-        }
-
-        let points = self.points();
-        let max_points = self.max_points();
-        let summary = format!("Points {points}/{max_points}");
-        let report = json!({"totalPoints": points, "maxPoints": max_points}).to_string();
-
-        workflow_command("notice", "Autograding complete", &summary)
-            + &workflow_command("notice", "Autograding report", &report)
     }
 }

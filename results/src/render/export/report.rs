@@ -36,8 +36,6 @@ pub struct TestReport {
     pub cases: Vec<ReportCase>,
     /// The IDs of the suite's items. Set only for a class.
     pub(super) item_ids: Option<Vec<String>>,
-    /// Whether this is a grade without a score.
-    pub(super) not_graded: bool,
     /// The sections of a campaign, in Markdown.
     pub(super) campaign_sections: Vec<String>,
     /// The run, if the report is about a single one.
@@ -248,15 +246,6 @@ impl TestReport {
         self.cases.iter().map(|case| u64::from(case.points)).sum()
     }
 
-    /// Returns the total points that can be earned.
-    #[must_use]
-    pub fn max_points(&self) -> u64 {
-        self.cases
-            .iter()
-            .map(|case| u64::from(case.max_points))
-            .sum()
-    }
-
     fn new(name: &str, verdict: Verdict, summary: &str, cases: Vec<ReportCase>) -> Self {
         Self {
             name: name.to_owned(),
@@ -264,7 +253,6 @@ impl TestReport {
             summary: summary.to_owned(),
             cases,
             item_ids: None,
-            not_graded: false,
             campaign_sections: Vec::new(),
             run: None,
         }
@@ -292,10 +280,7 @@ impl TestReport {
     pub fn from_grade(grade: &GradeDocument) -> Self {
         let summary = format!("{} of {} points.", grade.points, grade.max_points);
         let cases = grade.items.iter().map(ReportCase::from_item).collect();
-        Self {
-            not_graded: grade.score().is_none(),
-            ..Self::new(&grade.suite, grade.verdict, &summary, cases)
-        }
+        Self::new(&grade.suite, grade.verdict, &summary, cases)
     }
 
     fn from_class(class: &ClassDocument) -> Self {

@@ -60,16 +60,6 @@ fn gradescope_report_has_scores_and_visibility() {
     let document = assert_valid(&report.to_gradescope(), &schema);
     assert_eq!(document["score"], grade.points);
     assert_eq!(document["tests"][0]["visibility"], "after_due_date");
-
-    let points = format!(
-        r#"{{"maxPoints":{},"totalPoints":{}}}"#,
-        grade.max_points, grade.points
-    );
-    assert!(
-        report
-            .to_classroom()
-            .ends_with(&format!("\n::notice title=Autograding report::{points}\n"))
-    );
 }
 
 #[test]
