@@ -139,7 +139,7 @@ fn table_sets_apart_an_error_during_an_outage() {
     env.assert_prints(
         "cat c.md",
         0,
-        "| server | partition | not tried | **error 1/1** [1] | not tried |",
+        "| server | partition | not tried | error 1/1 \\[1\\] | not tried |",
     );
 }
 
@@ -175,7 +175,7 @@ fn finding_is_fixed_only_if_its_plan_passes() {
     env.assert_prints(
         "splitbrain campaign pause.toml --compare before",
         3,
-        "0 fixed ... not tested",
+        "not tested ... 0 fixed",
     );
 
     env.assert_succeeds("sed -i 's/total <= last/False/' client.py");

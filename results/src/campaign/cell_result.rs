@@ -123,19 +123,6 @@ impl CellResult {
         }
     }
 
-    /// Returns a one-line summary of the anomalies, the flaky runs and the missing runs.
-    #[must_use]
-    pub fn note(&self) -> String {
-        let kinds: Vec<String> = self
-            .failures
-            .iter()
-            .map(|failure| format!("{} {}", failure.runs, failure.key))
-            .collect();
-        let mut parts = vec![kinds.join(", "), self.remarks()];
-        parts.retain(|part| !part.is_empty());
-        parts.join("; ")
-    }
-
     /// Returns the part of [`Self::note`] that follows the failures.
     pub(crate) fn remarks(&self) -> String {
         const MAX_ASSERTIONS_CHARS: usize = 400;
@@ -177,14 +164,6 @@ impl CellResult {
             ));
         }
         parts.join("; ")
-    }
-
-    pub(crate) fn fault_table_title(&self) -> String {
-        format!(
-            "Roles and faults of {} ({})",
-            self.cell.program,
-            self.cell.label()
-        )
     }
 
     /// Describes the first ranges of `not_done`.

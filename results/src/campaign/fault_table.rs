@@ -124,9 +124,6 @@ pub struct FaultRow {
 }
 
 impl FaultRow {
-    /// The titles of the table's columns.
-    pub(crate) const HEAD: [&str; 5] = ["role", "fault", "short", "long", "repeated"];
-
     /// Returns a row for each role and fault in `planned`, followed by those of the other runs.
     pub(super) fn from_runs(
         planned: &[Injection],

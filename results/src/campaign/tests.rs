@@ -113,13 +113,13 @@ fn verdict_respects_failure_rate_and_time_budget() {
 
 #[test]
 fn note_lists_missing_runs_unless_there_is_a_time_budget() {
-    let note = |records: &Records| CampaignDocument::from_records(records).cells[0].note();
+    let note = |records: &Records| CampaignDocument::from_records(records).cells[0].remarks();
 
     let mut records = sample_records(["-i--", "", ""]);
-    insta::assert_snapshot!(note(&records), @"1 lost-add; missing runs: 1, 3 to 4");
+    insta::assert_snapshot!(note(&records), @"missing runs: 1, 3 to 4");
 
     records.manifest.is_timed = true;
-    insta::assert_snapshot!(note(&records), @"1 lost-add");
+    assert_eq!(note(&records), "");
 
     let idle = sample_records(["----", "", ""]);
     insta::assert_snapshot!(note(&idle), @"no run was completed");

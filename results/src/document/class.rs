@@ -1,5 +1,6 @@
 //! `splitbrain/class/1`: the grades of many submissions.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use checker::Verdict;
@@ -52,17 +53,10 @@ pub struct Submission {
 pub struct FailureGroup<'a> {
     /// That failure in the first submission.
     pub example: &'a ItemResult,
-    /// The names of the submissions.
-    pub names: Vec<&'a str>,
+    /// The submissions, sorted by name.
+    pub submissions: Vec<&'a Submission>,
     /// The IDs of the items that all of them failed.
     pub items: Vec<&'a str>,
-}
-
-impl FailureGroup<'_> {
-    /// Returns the name of the mistake.
-    pub(crate) fn title(&self) -> String {
-        self.example.failure_title()
-    }
 }
 
 impl ClassDocument {
@@ -191,15 +185,15 @@ impl ClassDocument {
             let mistake = (failed.first().copied(), example.failure_title());
             let group = by_mistake.entry(mistake).or_insert_with(|| FailureGroup {
                 example,
-                names: Vec::new(),
+                submissions: Vec::new(),
                 items: failed.clone(),
             });
-            group.names.push(&submission.name);
+            group.submissions.push(submission);
             group.items.retain(|id| failed.contains(id));
         }
 
         let mut groups: Vec<FailureGroup<'_>> = by_mistake.into_values().collect();
-        groups.sort_by_key(|group| (std::cmp::Reverse(group.names.len()), group.names[0]));
+        groups.sort_by_key(|group| (Reverse(group.submissions.len()), &group.submissions[0].name));
         groups
     }
 

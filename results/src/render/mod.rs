@@ -1,5 +1,6 @@
 //! Renderers that convert result documents to text.
 //!
+//! - `blocks`: the tables and findings that several formats print.
 //! - `terminal`: tables, timelines and plain-text reports.
 //! - `html`: self-contained HTML reports.
 //! - `export`: formats for other tools, such as JUnit XML.
@@ -7,6 +8,7 @@
 //! - `json`: the documents themselves.
 //! - `messages`: wording that several formats share.
 
+mod blocks;
 mod comparison;
 mod export;
 mod html;

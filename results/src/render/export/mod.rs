@@ -1,10 +1,10 @@
 //! Export formats for other tools. Every outcome is first converted to a [`TestReport`], so each
 //! format is implemented only once.
 
-mod campaign;
 mod github;
 mod gradescope;
 pub(crate) mod junit;
+mod markdown;
 mod report;
 mod reproduction;
 #[cfg(test)]

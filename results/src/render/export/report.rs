@@ -1,6 +1,8 @@
 //! A format-independent list of test cases. A case is a check of a run, an item of a suite, a
 //! submission of a class or a cell of a campaign.
 
+use std::path::PathBuf;
+
 use checker::Verdict;
 use checker::report::CheckResult;
 use serde::Serialize;
@@ -11,6 +13,7 @@ use crate::document::{
     VerdictDocument,
 };
 use crate::outcome::{CommandOutcome, ResultDocument};
+use crate::render::blocks::{self, Block, Column, Span, Table};
 use crate::render::messages::explanation_steps;
 use crate::render::terminal::style::Style;
 use crate::render::terminal::{item_details, render_evidence};
@@ -22,6 +25,8 @@ const STYLE: Style = Style {
 };
 /// The maximum number of failed campaign runs whose verdict files are read for evidence.
 const MAX_LOADED_RUNS: usize = 20;
+/// The maximum number of mistakes of a class, and of submissions in each list.
+const MAX_LISTED: usize = 20;
 
 /// A command's outcome as a flat list of test cases, from which the export formats are rendered.
 #[derive(Debug, Clone, Default)]
@@ -36,8 +41,10 @@ pub struct TestReport {
     pub cases: Vec<ReportCase>,
     /// The IDs of the suite's items. Set only for a class.
     pub(super) item_ids: Option<Vec<String>>,
-    /// The sections of a campaign, in Markdown.
-    pub(super) campaign_sections: Vec<String>,
+    /// The findings and tables, for Markdown.
+    pub(super) blocks: Vec<Block>,
+    /// The directory of the result.
+    pub(super) dir: PathBuf,
     /// The run, if the report is about a single one.
     pub(super) run: Option<Box<VerdictDocument>>,
 }
@@ -162,7 +169,7 @@ impl ReportCase {
         }
 
         let mut note = format!("{} of {} runs failed", result.invalid, result.runs);
-        let details = result.note();
+        let details = blocks::campaign::cell_note(result).flatten().text;
         if !details.is_empty() {
             note += &format!(": {details}");
         }
@@ -190,6 +197,24 @@ impl ReportCase {
             ..Self::new(&item.id, item.verdict, note).with_evidence(run)
         }
     }
+}
+
+/// Returns a row for each check of a run.
+pub(super) fn check_table(cases: &[ReportCase]) -> Table {
+    let columns = [
+        ("check", Column::Name),
+        ("result", Column::Verdict),
+        ("note", Column::Sentences),
+    ];
+    let mut table = Table::new("", &columns);
+    for case in cases {
+        table.rows.push(vec![
+            case.name.as_str().into(),
+            Span::verdict(case.verdict).into(),
+            case.note.as_str().into(),
+        ]);
+    }
+    table
 }
 
 /// Returns the failed check called `name`, or else the check that found the anomaly with `key`, or
@@ -253,7 +278,8 @@ impl TestReport {
             summary: summary.to_owned(),
             cases,
             item_ids: None,
-            campaign_sections: Vec::new(),
+            blocks: Vec::new(),
+            dir: PathBuf::new(),
             run: None,
         }
     }
@@ -269,9 +295,11 @@ impl TestReport {
             )
             .with_evidence(Some(run))
         });
+        let cases: Vec<ReportCase> = cases.collect();
         Self {
+            blocks: vec![Block::Table(check_table(&cases))],
             run: Some(Box::new(run.clone())),
-            ..Self::new(&run.workload, run.verdict, &run.headline(), cases.collect())
+            ..Self::new(&run.workload, run.verdict, &run.headline(), cases)
         }
     }
 
@@ -280,7 +308,10 @@ impl TestReport {
     pub fn from_grade(grade: &GradeDocument) -> Self {
         let summary = format!("{} of {} points.", grade.points, grade.max_points);
         let cases = grade.items.iter().map(ReportCase::from_item).collect();
-        Self::new(&grade.suite, grade.verdict, &summary, cases)
+        Self {
+            blocks: blocks::grade::blocks(grade, &[]),
+            ..Self::new(&grade.suite, grade.verdict, &summary, cases)
+        }
     }
 
     fn from_class(class: &ClassDocument) -> Self {
@@ -289,7 +320,11 @@ impl TestReport {
             .iter()
             .map(ReportCase::from_submission)
             .collect();
+        let ids: Vec<&str> = class.item_ids().collect();
+        let mut blocks = vec![Block::Table(blocks::class::submission_table(class, &ids))];
+        blocks.extend(blocks::class::remarks(class, MAX_LISTED));
         Self {
+            blocks,
             item_ids: Some(class.item_ids().map(str::to_owned).collect()),
             ..Self::new(&class.suite, class.verdict(), &class.summary(), cases)
         }
@@ -297,7 +332,8 @@ impl TestReport {
 
     fn from_campaign(campaign: &CampaignDocument, records: &Records, dir: CampaignDir<'_>) -> Self {
         let mut summary = campaign.summary.clone();
-        if let Some(changes) = dir.read_changes() {
+        let changes = dir.read_changes();
+        if let Some(changes) = &changes {
             summary += &format!(" {}", changes.summary());
         }
 
@@ -329,8 +365,11 @@ impl TestReport {
             cases.push(case);
         }
 
+        let mut blocks = blocks::campaign::blocks(campaign, changes.as_ref());
+        blocks.push(Block::Paragraph(campaign.coverage.describe().join(" ")));
         Self {
-            campaign_sections: super::campaign::markdown_sections(campaign, dir),
+            blocks,
+            dir: dir.0.to_owned(),
             ..Self::new(&campaign.name, campaign.verdict, &summary, cases)
         }
     }

@@ -9,7 +9,7 @@ use workloads::Event;
 use workloads::event::{NodeEvent, NodeEventKind};
 use workloads::fault::Fault;
 
-use super::text::{code_block, escape_markdown};
+use super::markdown::{code_block, escape_markdown};
 use crate::document::{EvidenceOp, Setup, VerdictDocument};
 use crate::run_dir::RunDir;
 use crate::timeline::{Entry, Timeline};

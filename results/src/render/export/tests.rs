@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::document::fixtures;
 use crate::outcome::{CommandOutcome, ResultDocument};
+use crate::render::blocks::Block;
 
 const HOSTILE: &str = "=1,\"x\" # SKIP | <img>\n  ::error::x\r##[error]```\nok 9 %0A";
 
@@ -23,6 +24,7 @@ fn hostile_report(count: usize) -> TestReport {
     case.witness[0].body = HOSTILE.to_owned();
 
     report.cases = vec![case; count];
+    report.blocks = vec![Block::Table(report::check_table(&report.cases))];
     report
 }
 

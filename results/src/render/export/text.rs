@@ -1,5 +1,6 @@
 //! CSV and Markdown. Names and notes can contain program output, so each format escapes them.
 
+use super::markdown::{code_block, escape_markdown, render_block};
 use super::report::{ReportCase, TestReport};
 use super::reproduction::reproduction_section;
 use crate::document::EvidenceMessage;
@@ -52,7 +53,7 @@ impl TestReport {
         header
     }
 
-    /// Renders a Markdown table of the cases, followed by the first failures with sequence
+    /// Renders the findings and tables in Markdown, followed by the first failures with sequence
     /// diagrams. Truncates the output to at most `max_bytes`.
     #[must_use]
     pub fn to_markdown(&self, max_bytes: usize) -> String {
@@ -60,7 +61,7 @@ impl TestReport {
         let fits = |bytes: usize| bytes + TRUNCATION_NOTICE.len() <= max_bytes;
 
         let mut text = format!(
-            "## {}: {}\n\n{}\n\n| name | result | points | note |\n|---|---|--:|---|\n",
+            "## {}: {}\n\n{}\n",
             escape_markdown(&self.name),
             self.verdict.label(),
             escape_markdown(&self.summary)
@@ -69,7 +70,10 @@ impl TestReport {
             return String::new();
         }
 
-        let rows = self.cases.iter().map(markdown_row);
+        let blocks = self
+            .blocks
+            .iter()
+            .flat_map(|block| render_block(block, &self.dir));
         let failures = self
             .cases
             .iter()
@@ -77,8 +81,7 @@ impl TestReport {
             .take(MAX_DETAILED_FAILURES)
             .map(failure_section);
         let steps = self.run.as_deref().and_then(reproduction_section);
-        let sections = self.campaign_sections.iter().cloned();
-        for part in rows.chain(sections).chain(steps).chain(failures) {
+        for part in blocks.chain(steps).chain(failures) {
             if !fits(text.len() + part.len()) {
                 return text + TRUNCATION_NOTICE;
             }
@@ -115,40 +118,6 @@ fn write_csv_row(writer: &mut csv::Writer<Vec<u8>>, cells: &[String]) {
     writer
         .write_record(escaped)
         .expect("writing to memory cannot fail");
-}
-
-/// Truncates `text` to a single line and escapes Markdown syntax.
-pub(super) fn escape_markdown(text: &str) -> String {
-    const MAX_CHARS: usize = 400;
-
-    let mut line = String::new();
-    for character in escape_and_truncate_middle(text, MAX_CHARS).chars() {
-        if "\\`*_[]<>|~&#$@!".contains(character) {
-            line.push('\\');
-        }
-        line.push(character);
-    }
-    line
-}
-
-/// Renders the row of a case in the Markdown table.
-fn markdown_row(case: &ReportCase) -> String {
-    format!(
-        "| {} | {} | {} / {} | {} |\n",
-        escape_markdown(&case.name),
-        case.verdict.label(),
-        format_points(case.score()),
-        case.max_points,
-        escape_markdown(&case.note)
-    )
-}
-
-/// Returns an indented code block. Its content cannot close it the way it could close a fence.
-pub(super) fn code_block<'a>(lines: impl IntoIterator<Item = &'a str>) -> String {
-    lines
-        .into_iter()
-        .map(|line| format!("    {}\n", escape_control(line)))
-        .collect()
 }
 
 fn failure_section(case: &ReportCase) -> String {

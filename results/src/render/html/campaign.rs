@@ -8,18 +8,14 @@ use checker::Verdict;
 use checker::formatting::pluralize;
 use maud::{Markup, html};
 
-use super::layout::{
-    LinkBase, badge, encode, headline, page, render_code_spans, split_first_sentence,
-};
+use super::blocks::render_blocks;
+use super::layout::{LinkBase, headline, page, render_code_spans, split_first_sentence};
 use super::table::{Cell, table_script, titled_table};
-use crate::campaign::{
-    CampaignDocument, Category, CellResult, ChangeStatus, Changes, FaultRow, RUNS_DIR, Records,
-};
-use crate::document::FindingKey;
+use crate::campaign::{CampaignDocument, CellResult, Changes, Records};
+use crate::render::blocks::campaign::blocks;
 
 /// The number of rows in the tables of slowest runs and flakiest cells.
 const MAX_RANKED_ROWS: usize = 5;
-const MAX_TRIGGERS: usize = 12;
 
 /// Renders the HTML report of a campaign, with the `changes` since the previous one if there is
 /// one.
@@ -47,10 +43,7 @@ pub fn campaign_page(
             @if !notice.is_empty() { p.notice { (render_code_spans(notice)) } }
             (run_count_tiles(&campaign.cells))
             p.prose { (campaign.coverage.describe().join(" ")) }
-            (anomaly_table(campaign, links))
-            @for result in &campaign.cells { (fault_table(result, links)) }
-            @if let Some(changes) = changes { (changes_section(changes)) }
-            (cell_table(campaign, links))
+            (render_blocks(&blocks(campaign, changes), links))
             (fault_matrix(records))
             (flaky_cells_table(campaign))
             (slowest_runs_table(records))
@@ -101,135 +94,6 @@ fn control_table(campaign: &CampaignDocument) -> Markup {
 
     let head = ["program", "workload", "expected", "as expected"];
     titled_table("Self-checks", &head, &rows)
-}
-
-/// Returns the URL that opens the run `id` at its first anomaly of the given kind.
-fn anomaly_url(links: &LinkBase, id: &str, key: &FindingKey) -> String {
-    format!(
-        "{}#{}",
-        links.report_url(format!("{RUNS_DIR}/{id}")),
-        encode(&key.to_string())
-    )
-}
-
-fn anomaly_table(campaign: &CampaignDocument, links: &LinkBase) -> Markup {
-    let mut rows = Vec::new();
-    for anomaly in &campaign.anomalies {
-        let class = if anomaly.category <= Category::FailedTest {
-            "invalid"
-        } else {
-            "unknown"
-        };
-        let category = html! { span class=(class) { (anomaly.category.label()) } };
-
-        let example = &anomaly.example;
-        let description = html! {
-            a href=(anomaly_url(links, &example.id, &anomaly.key)) {
-                (example.program) ", " (example.workload)
-                ", seed " (crate::seed::display(&example.seed))
-            }
-            div.soft { (render_code_spans(&example.summary)) }
-            @for trigger in anomaly.triggers.iter().take(MAX_TRIGGERS) {
-                @let url = anomaly_url(links, &trigger.id, &anomaly.key);
-                div { "Fails with " a href=(url) { (render_code_spans(&trigger.describe())) } }
-            }
-            @if let Some(note) = anomaly.describe_consequences() { div.soft { (note) } }
-        };
-
-        rows.push(vec![
-            if anomaly.key.subject.is_some() {
-                Cell::new(anomaly.key.to_string())
-            } else {
-                Cell::unbroken(&anomaly.key.kind)
-            },
-            Cell::number(category, anomaly.category as u8),
-            Cell::number(anomaly.runs, anomaly.runs),
-            Cell::wide(description),
-        ]);
-    }
-
-    let head = ["anomaly", "category", "runs", "example"];
-    titled_table("Anomalies", &head, &rows)
-}
-
-/// Renders the table of roles and faults. Each result links to a run.
-fn fault_table(result: &CellResult, links: &LinkBase) -> Markup {
-    let mut rows = Vec::new();
-    for row in &result.fault_table {
-        let mut cells = vec![Cell::new(&row.role), Cell::unbroken(&row.fault)];
-        for column in row.columns() {
-            cells.push(Cell::unbroken(html! {
-                @if let Some(entry) = column {
-                    @if let Some(verdict) = entry.outcome.severity() {
-                        @let url = links.report_url(format!("{RUNS_DIR}/{}", entry.id));
-                        a class=(verdict.as_str()) href=(url) { (entry.label()) }
-                    } @else {
-                        span.soft { (entry.label()) }
-                    }
-                }
-            }));
-        }
-        rows.push(cells);
-    }
-    titled_table(&result.fault_table_title(), &FaultRow::HEAD, &rows)
-}
-
-fn changes_section(changes: &Changes) -> Markup {
-    let mut rows = Vec::new();
-    for change in &changes.changes {
-        let class = match change.status {
-            ChangeStatus::New => "invalid",
-            ChangeStatus::Fixed => "valid",
-            ChangeStatus::StillFailing | ChangeStatus::NotTested => "unknown",
-        };
-        let status = html! { span class=(class) { (change.status.label()) } };
-        rows.push(vec![
-            Cell::number(status, change.status as u8),
-            Cell::new(change.key.to_string()),
-            Cell::new(&change.program),
-            Cell::new(&change.workload),
-            Cell::number(change.runs_before, change.runs_before),
-            Cell::number(change.runs_now, change.runs_now),
-        ]);
-    }
-
-    let head = [
-        "change",
-        "anomaly",
-        "program",
-        "workload",
-        "runs before",
-        "runs now",
-    ];
-    html! {
-        (titled_table("Changes", &head, &rows))
-        p.soft { (changes.summary()) }
-    }
-}
-
-fn cell_table(campaign: &CampaignDocument, links: &LinkBase) -> Markup {
-    let mut rows = Vec::new();
-    for result in &campaign.cells {
-        let remarks = result.remarks();
-        let examples = html! {
-            @for failure in &result.failures {
-                @let url = anomaly_url(links, &failure.id, &failure.key);
-                a href=(url) { (failure.runs) " " (failure.key) } " "
-            }
-            @if !remarks.is_empty() { div.soft { (remarks) } }
-        };
-        let failed = format!("{} / {}", result.invalid, result.runs);
-        rows.push(vec![
-            Cell::new(&result.cell.program),
-            Cell::new(result.cell.label()),
-            Cell::number(badge(result.verdict), result.verdict as u8),
-            Cell::number(failed, result.invalid),
-            Cell::wide(examples),
-        ]);
-    }
-
-    let head = ["program", "workload", "result", "failed", "anomalies"];
-    titled_table("Programs", &head, &rows)
 }
 
 /// The share of some runs that failed.

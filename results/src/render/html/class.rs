@@ -1,39 +1,32 @@
 //! The HTML report of a class: a row per submission, the distribution of scores, and the most
 //! common mistakes.
 
-use std::path::Path;
-
 use checker::Verdict;
 use checker::formatting::pluralize;
 use maud::{Markup, html};
 
+use super::blocks::{render_blocks, render_rows};
 use super::chart::{BLUE, Bar, BarChart};
-use super::layout::{LinkBase, about_line, page, render_code_spans, verdict_bar};
-use super::table::{Cell, Controls, table, table_script};
-use crate::document::{ClassDocument, FailureGroup, ItemResult, Submission};
-use crate::outcome::{STAFF_REPORT_FILE, submission_dir};
-use crate::quote::escape_and_truncate_end;
+use super::layout::{LinkBase, about_line, page, verdict_bar};
+use super::table::{Controls, table, table_script};
+use crate::document::ClassDocument;
+use crate::render::blocks::Block;
+use crate::render::blocks::class::{mistakes, submission_table, undecided};
 
 /// The number of equal ranges in the histogram. A perfect score has an extra bar.
 const HISTOGRAM_RANGES: u64 = 10;
-/// Maximum length of the first failure in the row of a submission.
-const MAX_NOTE_CHARS: usize = 140;
-/// Maximum length of the example of a common mistake.
-const MAX_EXAMPLE_CHARS: usize = 300;
 
 const MAX_UNFOLDED_MISTAKES: usize = 4;
 
 /// Renders the HTML report of a class. It is for the staff, so it includes hidden items.
 #[must_use]
 pub fn class_page(class: &ClassDocument, links: &LinkBase) -> String {
-    let rows: Vec<_> = class
-        .submissions
-        .iter()
-        .map(|submission| submission_row(submission, links))
-        .collect();
-    let head = ["submission", "points", "items", "first failure"];
-    let groups = class.failure_groups();
-    let (common, rare) = groups.split_at(groups.len().min(MAX_UNFOLDED_MISTAKES));
+    let render = |blocks: &[Block]| render_blocks(blocks, links);
+    let ids: Vec<&str> = class.item_ids().collect();
+    let scores = submission_table(class, &ids);
+    let rows = render_rows(&scores, links);
+    let mistakes = mistakes(class, usize::MAX);
+    let (common, rare) = mistakes.split_at(mistakes.len().min(MAX_UNFOLDED_MISTAKES));
 
     let body = html! {
         div.text.broad {
@@ -41,93 +34,28 @@ pub fn class_page(class: &ClassDocument, links: &LinkBase) -> String {
             h1 { (class.summary()) }
             div.with-aside {
                 section {
-                    (undecided_section(class, links))
-                    @if !groups.is_empty() { h2 #mistakes { "Common mistakes" } }
-                    div.charts { @for group in common { (mistake_card(class, group, links)) } }
+                    div #undecided { (render(&undecided(class, usize::MAX))) }
+                    h2 { "Submissions" }
+                    (table("submissions", &scores.head(), Controls::SortAndSearch, &rows))
+                }
+                aside {
+                    (histogram(class))
+                    @if !mistakes.is_empty() { h2 #mistakes { "Common mistakes" } }
+                    (render(common))
                     @if !rare.is_empty() {
                         details {
                             summary { (pluralize(rare.len(), "more mistake")) }
-                            @for group in rare { (mistake_card(class, group, links)) }
+                            (render(rare))
                         }
                     }
-                    h2 { "Submissions" }
-                    (table("submissions", &head, Controls::SortAndSearch, &rows))
+                    (pass_rates(class))
                 }
-                aside { (histogram(class)) (pass_rates(class)) }
             }
             @for note in class.roster_notes() { p { (note) } }
         }
         (table_script())
     };
     page(&format!("{}: class results", class.suite), &body)
-}
-
-/// Renders the submissions that have undecided items, with the reasons and the remedies.
-fn undecided_section(class: &ClassDocument, links: &LinkBase) -> Markup {
-    let groups = class.undecided_by_remedy();
-    html! {
-        @if !groups.is_empty() { h2 #undecided { "Not fully graded" } }
-        @for (remedy, submissions) in groups {
-            @for submission in submissions {
-                @let note = escape_and_truncate_end(&submission.first_failure(), MAX_EXAMPLE_CHARS);
-                p { (submission_link(submission, links)) ": " (render_code_spans(&note)) }
-            }
-            p.notice { (render_code_spans(remedy)) }
-        }
-    }
-}
-
-/// Renders the name of a submission, as a link to its complete report if that exists.
-fn submission_link(submission: &Submission, links: &LinkBase) -> Markup {
-    let url = links
-        .existing_url(&submission_dir(Path::new(""), submission).join(STAFF_REPORT_FILE))
-        .filter(|_| submission.is_finished());
-    html! {
-        @if let Some(url) = url { a href=(url) { (submission.name) } }
-        @else { (submission.name) }
-    }
-}
-
-fn submission_row(submission: &Submission, links: &LinkBase) -> Vec<Cell> {
-    let grade = &submission.grade;
-    let points = html! {
-        span class={ "badge " (grade.verdict) } title=(grade.verdict.label()) {
-            @if let Some(points) = grade.score() { b { (points) } " / " (grade.max_points) }
-            @else { "not graded" }
-        }
-    };
-    let items = html! {
-        span.chips {
-            @for (index, item) in grade.items.iter().enumerate() { (item_chip(index + 1, item)) }
-        }
-    };
-
-    let passed_items = grade
-        .items
-        .iter()
-        .filter(|item| item.verdict == Verdict::Valid)
-        .count();
-    let failure = submission.first_failure();
-    let note = escape_and_truncate_end(failure.trim_start_matches("not graded: "), MAX_NOTE_CHARS);
-
-    vec![
-        Cell::new(submission_link(submission, links)),
-        Cell::number(points, grade.score().map_or(-1, i64::from)),
-        Cell::number(items, passed_items),
-        Cell::wide(html! { @if !note.is_empty() { span.soft { (render_code_spans(&note)) } } }),
-    ]
-}
-
-/// Renders the number of an item in the colour of its verdict.
-fn item_chip(number: usize, item: &ItemResult) -> Markup {
-    let tooltip = format!(
-        "{}: {}, {} / {}",
-        item.name(),
-        item.verdict.label(),
-        item.points,
-        item.max_points
-    );
-    html! { span class=(item.verdict) title=(tooltip) { (number) } }
 }
 
 fn histogram(class: &ClassDocument) -> Markup {
@@ -183,30 +111,9 @@ fn pass_rate(class: &ClassDocument, index: usize, id: &str) -> Markup {
 
     html! {
         li {
-            span { span.soft { (index + 1) } " " (id) }
+            span { (id) }
             (verdict_bar(counts))
             span.number { @if let Some(percent) = percent { (percent) "%" } }
-        }
-    }
-}
-
-fn mistake_card(class: &ClassDocument, group: &FailureGroup<'_>, links: &LinkBase) -> Markup {
-    let count = pluralize(group.names.len(), "submission");
-    let affected = class
-        .submissions
-        .iter()
-        .filter(|submission| group.names.contains(&submission.name.as_str()));
-    let example = escape_and_truncate_end(&group.example.note, MAX_EXAMPLE_CHARS);
-
-    html! {
-        section.card {
-            h3 { (count) ": " (render_code_spans(&group.title())) }
-            p { "Failed items: " (group.items.join(", ")) }
-            p.soft {
-                "Example from " (group.names[0]) ": "
-                (render_code_spans(&example))
-            }
-            p.names { @for submission in affected { (submission_link(submission, links)) " " } }
         }
     }
 }

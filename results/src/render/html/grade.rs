@@ -4,18 +4,17 @@
 use std::path::Path;
 
 use checker::Verdict;
-use checker::formatting::pluralize;
 use maud::{Markup, html};
 
+use super::blocks::render_rows;
 use super::item_evidence::item_evidence;
-use super::layout::{
-    LinkBase, badge, command_block, headline, page, render_code_spans, verdict_bar,
-};
+use super::layout::{LinkBase, command_block, headline, page, render_code_spans, verdict_bar};
 use super::run::uncaught_notice;
 use super::table::{Cell, Controls, table};
 use crate::document::{GradeDocument, ItemCause, ItemResult, VerdictDocument};
-use crate::quote::escape_control;
-use crate::render::terminal::{cause_number, group_by_cause};
+use crate::render::blocks::grade::{
+    ItemGroup, Reader, cause_anchor, cause_title, describe_score, group_by_cause, score_table,
+};
 use crate::run_dir::{REPORT_FILE, START_DIR};
 use crate::trace::Trace;
 
@@ -61,11 +60,7 @@ struct GradePage<'a> {
 impl GradePage<'_> {
     fn render(&self, notice: Option<&str>) -> String {
         let grade = self.grade;
-        let score = match grade.score() {
-            Some(points) => format!("{points} of {} points.", grade.max_points),
-            None if grade.items.is_empty() => "No visible items.".to_owned(),
-            None => "Not graded.".to_owned(),
-        };
+        let score = describe_score(grade);
         let about = [
             grade.bin.join(" "),
             grade.suite.clone(),
@@ -73,21 +68,13 @@ impl GradePage<'_> {
         ];
 
         let causes = group_by_cause(grade);
-        let rows: Vec<_> = grade
-            .items
-            .iter()
-            .map(|item| item_row(item, &causes, self.links))
-            .collect();
-        let mut head = vec!["item", "result", "points", "description"];
-        head.extend(self.links.map(|_| "runs"));
-
         let body = html! {
             div.text {
                 (headline(&about, grade.verdict, &score))
                 (points_bar(grade))
                 @if let Some(notice) = notice { p.notice { (notice) } }
                 @for error in grade.uncaught_warnings() { (uncaught_notice(error)) }
-                (table("Items", &head, Controls::None, &rows))
+                (self.item_table(&causes))
                 (rules_section("Rules", &grade.rules))
                 (nested_rules(&grade.items, &grade.rules))
                 @for (number, cause) in (1..).zip(&causes) { (self.cause_section(number, cause)) }
@@ -97,21 +84,24 @@ impl GradePage<'_> {
         page(&format!("{}: {score}", grade.suite), &body)
     }
 
-    /// Renders the points lost to `cause`, a non-empty group of items that failed for the same
-    /// reason. The evidence of all but the first is folded.
-    fn cause_section(&self, number: usize, cause: &[&ItemResult]) -> Markup {
-        let points: u64 = cause
-            .iter()
-            .map(|item| u64::from(item.max_points.saturating_sub(item.points)))
-            .sum();
-        let ids: Vec<&str> = cause.iter().map(|item| item.id.as_str()).collect();
-        let first = cause[0];
-        let outcome = if first.verdict == Verdict::Unknown {
-            " undecided: "
-        } else {
-            " lost: "
-        };
+    /// Renders the score table. A reader who has the runs gets a column with links to them.
+    fn item_table(&self, causes: &[ItemGroup<'_>]) -> Markup {
+        let reader = self.links.map_or(Reader::Student, |_| Reader::Staff);
+        let scores = score_table(self.grade, causes, reader);
+        let mut head = scores.head();
+        let mut rows = render_rows(&scores, &LinkBase::default());
+        if let Some(links) = self.links {
+            head.push("runs");
+            for (row, item) in rows.iter_mut().zip(&self.grade.items) {
+                row.push(Cell::new(run_links(item, Path::new(""), links)));
+            }
+        }
+        table("Items", &head, Controls::None, &rows)
+    }
 
+    /// Renders the points lost to `cause`. The evidence of all items but the first is folded.
+    fn cause_section(&self, number: usize, cause: &ItemGroup<'_>) -> Markup {
+        let first = cause[0];
         let mut failures = Vec::new();
         for &item in cause {
             for leaf in item.leaves() {
@@ -122,8 +112,8 @@ impl GradePage<'_> {
         }
 
         html! {
-            section.card id={ "cause-" (number) } {
-                h2 { (pluralize(points, "point")) (outcome) (ids.join(", ")) }
+            section.card id=(cause_anchor(number)) {
+                h2 { (cause_title(cause)) }
                 @if first.has_run() { p.soft { "Test: " (render_code_spans(first.name())) } }
                 @if let Some((_, evidence)) = failures.first() { (evidence) }
                 @for (name, evidence) in failures.iter().skip(1) {
@@ -213,35 +203,6 @@ fn points_bar(grade: &GradeDocument) -> Markup {
         .saturating_sub(grade.points)
         .saturating_sub(undecided);
     verdict_bar([grade.points, undecided, lost].map(u64::from))
-}
-
-/// Returns the cells of an item. A failed item links to its entry in `causes`.
-fn item_row(item: &ItemResult, causes: &[Vec<&ItemResult>], links: Option<&LinkBase>) -> Vec<Cell> {
-    // Only the author of the suite can strengthen a weak item.
-    let shows_note = !item.note.is_empty() && (!item.weak || links.is_some());
-    let description = html! {
-        (render_code_spans(&item.title))
-        @if item.hidden_until().is_some() { " " span.tag { "hidden" } }
-        @if let Some(number) = cause_number(causes, item) {
-            " · " a href={ "#cause-" (number) } { (item.failure_kind()) }
-        } @else if shows_note {
-            div.soft { (render_code_spans(&item.note)) }
-        }
-        @if !item.program.is_empty() { div.soft { code { (escape_control(&item.program)) } } }
-    };
-    let points = match item.decided_points() {
-        Some(points) => points.to_string(),
-        None => "–".to_owned(),
-    };
-
-    let mut cells = vec![
-        Cell::new(&item.id),
-        Cell::new(badge(item.verdict)),
-        Cell::number(format!("{points} / {}", item.max_points), item.points),
-        Cell::wide(description),
-    ];
-    cells.extend(links.map(|links| Cell::new(run_links(item, Path::new(""), links))));
-    cells
 }
 
 /// Renders a link to each run of an item, or of the items of a nested suite.

@@ -1,12 +1,13 @@
 //! HTML reports. Each is a single self-contained file.
 //!
-//! - `layout`, `table`, `chart`: the elements that all pages share.
+//! - `layout`, `blocks`, `table`, `chart`: the elements that all pages share.
 //! - `run`, `history`, `grade`, `class`, `campaign`: one module per kind of report.
 //! - `dashboard`: the pages of `splitbrain serve` that list results.
 //! - `performance`: the latency and throughput plots.
 //! - `viewer`, `data`, `script/`: the interactive viewer for messages and operations. The trace is
 //!   passed to the script as base64, so it cannot close an HTML element.
 
+mod blocks;
 mod campaign;
 mod chart;
 mod class;

@@ -43,8 +43,13 @@ impl Cell {
 
     /// Creates a cell for sentences, which gets a line of its own on a narrow screen.
     pub(super) fn wide(content: impl Render) -> Self {
+        Self::with_class("wide", content)
+    }
+
+    /// Creates a cell with a class of `page.css`. The title of its column gets the class too.
+    pub(super) fn with_class(class: &'static str, content: impl Render) -> Self {
         Self {
-            class: "wide",
+            class,
             ..Self::new(content)
         }
     }
@@ -93,8 +98,8 @@ pub(super) fn table(
         table.cards.sortable[controls.sorts_in_browser()] aria-label=(label) {
             thead {
                 tr {
-                    @for (column, name) in head.iter().enumerate() {
-                        (column_title(column, name, controls))
+                    @for (column, (name, cell)) in head.iter().zip(&rows[0]).enumerate() {
+                        (column_title(column, name, cell.class, controls))
                     }
                 }
             }
@@ -106,13 +111,13 @@ pub(super) fn table(
 }
 
 /// Renders the title of a column, with the control that sorts by it.
-fn column_title(column: usize, name: &str, controls: Controls<'_>) -> Markup {
+fn column_title(column: usize, name: &str, class: &str, controls: Controls<'_>) -> Markup {
     let link = match controls {
         Controls::Links(links) => links.get(column),
         _ => None,
     };
     html! {
-        th scope="col" aria-sort=[link.map(|link| link.order)] {
+        th scope="col" class=(class) aria-sort=[link.map(|link| link.order)] {
             @if let Some(link) = link {
                 a href=(link.url) { (name) }
             } @else if controls.sorts_in_browser() {

@@ -1,9 +1,11 @@
 //! The terminal report of a suite: the causes of lost points, then a row per item and the total.
 
-use checker::Verdict;
-use checker::formatting::pluralize;
+use std::path::Path;
 
-use super::grid::{Cell, Grid};
+use checker::Verdict;
+
+use super::blocks::render_blocks;
+use super::grid::Grid;
 use super::nodes::{last_lines, render_uncaught, render_uncaught_warning};
 use super::run::{
     failure_report, render_cause, render_footer, render_full_footer, render_sandbox,
@@ -16,9 +18,7 @@ use super::text::{
 };
 use crate::document::{GradeDocument, ItemResult, VerdictDocument};
 use crate::quote::escape_control;
-
-/// The marker in the score table for a weak item, which almost any program passes.
-const WEAK_MARKER: &str = "*";
+use crate::render::blocks::grade::{ItemGroup, blocks, cause_title, group_by_cause};
 
 /// The maximum number of causes shown with evidence. Further causes get only a one-sentence note.
 const MAX_DETAILED_CAUSES: usize = 3;
@@ -106,75 +106,11 @@ fn render_start_failure(grade: &GradeDocument, start: &VerdictDocument, style: S
     ])
 }
 
-/// Items that failed for the same reason.
-type ItemGroup<'a> = Vec<&'a ItemResult>;
-
-/// Groups the failed items by cause, in the order of the suite. An item whose failure was shrunk
-/// leads its group, so that reports show it.
-pub(in crate::render) fn group_by_cause(grade: &GradeDocument) -> Vec<ItemGroup<'_>> {
-    let mut causes: Vec<ItemGroup<'_>> = Vec::new();
-    for item in &grade.items {
-        if item.verdict == Verdict::Valid {
-            continue;
-        }
-        match causes
-            .iter_mut()
-            .find(|cause| have_same_cause(cause[0], item))
-        {
-            Some(cause) => cause.push(item),
-            None => causes.push(vec![item]),
-        }
-    }
-
-    for cause in &mut causes {
-        cause.sort_by_key(|item| item.failed_run().is_none_or(|run| run.reduction.is_none()));
-    }
-    causes
-}
-
-/// Returns whether two items failed for the same known reason.
-fn have_same_cause(first: &ItemResult, second: &ItemResult) -> bool {
-    !first.cause.is_none()
-        && first.cause == second.cause
-        && (first.program == second.program || first.note == second.note)
-}
-
-/// Returns the 1-based number of the cause for which `item` failed.
-pub(in crate::render) fn cause_number(
-    causes: &[ItemGroup<'_>],
-    item: &ItemResult,
-) -> Option<usize> {
-    let index = causes
-        .iter()
-        .position(|cause| cause.iter().any(|member| member.id == item.id))?;
-    Some(index + 1)
-}
-
 /// Renders the cause at the 0-based `index`, with its items and lost points. Only the first
 /// `MAX_DETAILED_CAUSES` causes include evidence.
 fn render_cause_section(index: usize, cause: &ItemGroup<'_>, style: Style) -> String {
-    const MAX_LISTED_ITEMS: usize = 4;
-
-    let ids: Vec<&str> = cause.iter().map(|item| item.id.as_str()).collect();
-    let items = if ids.len() <= MAX_LISTED_ITEMS {
-        ids.join(", ")
-    } else {
-        format!("{} items", ids.len())
-    };
-
-    let lost: u32 = cause.iter().map(|item| item.max_points - item.points).sum();
     let item = cause[0];
-    let outcome = if item.verdict == Verdict::Unknown {
-        "undecided"
-    } else {
-        "lost"
-    };
-    let title = format!(
-        "{}. {} {outcome}: {items}",
-        index + 1,
-        pluralize(lost, "point")
-    );
-
+    let title = format!("{}. {}", index + 1, cause_title(cause));
     let mut head = render_heading(&title, style);
     // Neither a difference from a transcript nor the traffic of a scenario says what was tested.
     let has_sockets = item
@@ -314,81 +250,8 @@ fn render_programs(grade: &GradeDocument, style: Style) -> String {
     grid.render(style, 0)
 }
 
-/// Renders the score table with one row per item. If `causes` is not empty, each row is truncated
-/// to one line and refers to its cause by number.
 fn render_score_table(grade: &GradeDocument, causes: &[ItemGroup<'_>], style: Style) -> String {
-    let head = ["item", "result", "points", "time", "note"];
-    let mut grid = Grid::new(&head).align_right(2).align_right(3);
-    if !causes.is_empty() || !grade.uncaught_warnings().is_empty() {
-        grid = grid.truncate_rows();
-    }
-
-    for item in &grade.items {
-        let note = match cause_number(causes, item) {
-            Some(number) => format!("{number}. {}", item_note(item)),
-            None => item_note(item).to_owned(),
-        };
-        let mark = if item.weak { WEAK_MARKER } else { "" };
-        let result = format!("{}{mark}", item.verdict.label());
-        grid.push(vec![
-            item.id.as_str().into(),
-            Cell::new(Tone::from_verdict(item.verdict), result),
-            format_points(item.points, item.max_points).into(),
-            format_seconds(item.time_s).into(),
-            note.into(),
-        ]);
-    }
-
-    let time_s: f64 = grade.items.iter().map(|item| item.time_s).sum();
-    grid.push_footer(vec![
-        Cell::new(Tone::Strong, "total"),
-        Cell::new(Tone::from_verdict(grade.verdict), grade.verdict.label()),
-        Cell::new(Tone::Strong, format_points(grade.points, grade.max_points)),
-        format_seconds(time_s).into(),
-        total_note(grade).into(),
-    ]);
-
-    let mut text = grid.render(style, 0);
-    if grade.items.iter().any(|item| item.weak) {
-        let legend = format!(
-            "{WEAK_MARKER} Weak check: this item is so permissive that almost any program passes."
-        );
-        text += &format_paragraph(&legend, 0, style.columns());
-    }
-    text
-}
-
-fn format_points(earned: u32, max: u32) -> String {
-    format!("{earned} / {max}")
-}
-
-fn format_seconds(time_s: f64) -> String {
-    if time_s < 1.0 {
-        format!("{time_s:.2} s")
-    } else {
-        format!("{time_s:.1} s")
-    }
-}
-
-/// Returns the item's note, or its title if the note is empty.
-fn item_note(item: &ItemResult) -> &str {
-    match item.note.as_str() {
-        "" => &item.title,
-        note => note,
-    }
-}
-
-fn total_note(grade: &GradeDocument) -> String {
-    let passed = grade
-        .items
-        .iter()
-        .filter(|item| item.verdict == Verdict::Valid)
-        .count();
-    let mut note = format!("{passed} of {} items passed", grade.items.len());
-    if grade.interrupted {
-        note += " (interrupted)";
-    }
-    note
+    render_blocks(&blocks(grade, causes), Path::new(""), style)
 }
 
 fn render_failed_item(item: &ItemResult, style: Style) -> String {

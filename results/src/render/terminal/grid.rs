@@ -9,6 +9,7 @@ use tabled::settings::{Alignment, Color, Padding, Style as Frame};
 
 use super::style::{Style, Tone};
 use super::text::{display_width, wrap};
+pub(super) use crate::render::blocks::Span as Cell;
 
 /// Maximum width of each table column but the last, in terminal columns. It fits the longest name
 /// of a consistency level.
@@ -19,29 +20,6 @@ const MIN_WIDTH: usize = 20;
 
 /// The number of spaces between two table columns.
 pub(super) const COLUMN_GAP: usize = 2;
-
-/// A table cell: its text and the tone that determines its colour.
-#[derive(Debug, Clone, Default)]
-pub(super) struct Cell {
-    text: String,
-    tone: Tone,
-}
-
-impl Cell {
-    /// Creates a cell that shows `text` in `tone`.
-    pub(super) fn new(tone: Tone, text: impl Into<String>) -> Self {
-        Self {
-            text: text.into(),
-            tone,
-        }
-    }
-}
-
-impl<T: Into<String>> From<T> for Cell {
-    fn from(text: T) -> Self {
-        Self::new(Tone::Plain, text)
-    }
-}
 
 /// A table builder.
 #[derive(Debug, Default)]

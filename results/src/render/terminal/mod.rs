@@ -1,6 +1,7 @@
 //! Plain-text reports for the terminal.
 
 mod anomaly;
+mod blocks;
 mod campaign;
 mod check;
 mod class;
@@ -26,8 +27,8 @@ pub use campaign::campaign_report;
 pub use check::history_report;
 pub use class::class_report;
 pub use escape::escape_for_terminal;
-pub(super) use grade::{cause_number, group_by_cause, item_details, stderr_title};
 pub use grade::{full_grade_report, grade_report};
+pub(super) use grade::{item_details, stderr_title};
 pub use list::render_list;
 pub use multi_run::multi_run_report;
 pub(super) use nodes::{last_lines, trace_excerpt};

@@ -1,9 +1,9 @@
 //! Width and colours of terminal output.
 
 use anstyle::{AnsiColor, Effects};
-use checker::Verdict;
 
 use super::escape::mark_as_own;
+pub(super) use crate::render::blocks::Tone;
 
 /// The width and colour settings for terminal output. The caller is responsible for detecting the
 /// terminal's capabilities.
@@ -41,34 +41,7 @@ impl Style {
     }
 }
 
-/// The semantic role of a piece of text, which determines its colour.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) enum Tone {
-    /// No special meaning.
-    #[default]
-    Plain,
-    /// A passing result, in green.
-    Success,
-    /// A failing result, in bold red.
-    Failure,
-    /// An inconclusive or indeterminate result, in yellow.
-    Warning,
-    /// Emphasized text, in bold.
-    Strong,
-    /// Secondary text, dimmed.
-    Faint,
-}
-
 impl Tone {
-    /// Returns the tone for a verdict.
-    pub(super) fn from_verdict(verdict: Verdict) -> Self {
-        match verdict {
-            Verdict::Valid => Self::Success,
-            Verdict::Invalid => Self::Failure,
-            Verdict::Unknown => Self::Warning,
-        }
-    }
-
     /// Returns the code that switches to this tone.
     pub(super) fn start_code(self) -> String {
         mark_as_own(&self.ansi_style().render().to_string())

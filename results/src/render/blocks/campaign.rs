@@ -1,0 +1,214 @@
+//! The findings and the tables of a campaign.
+
+use std::path::{Path, PathBuf};
+
+use checker::formatting::pluralize;
+
+use super::{Block, Column, Link, Section, Span, Table, Text, Tone};
+use crate::campaign::{
+    AnomalyCount, CampaignDocument, Category, CellResult, ChangeStatus, Changes, InjectionOutcome,
+    InjectionResult, RUNS_DIR,
+};
+use crate::document::FindingKey;
+use crate::quote::{escape_and_truncate_end, escape_control};
+use crate::run_dir::REPORT_FILE;
+
+const MAX_SUMMARY_CHARS: usize = 400;
+const MAX_TRIGGERS: usize = 8;
+
+/// Returns each finding with an example, the changes since the previous campaign, the tables of
+/// roles and faults, and a row per cell.
+pub(in crate::render) fn blocks(
+    campaign: &CampaignDocument,
+    changes: Option<&Changes>,
+) -> Vec<Block> {
+    let mut blocks = Vec::new();
+    for anomaly in &campaign.anomalies {
+        blocks.push(Block::Section(finding(anomaly)));
+    }
+    if let Some(changes) = changes {
+        blocks.push(Block::Table(change_table(changes)));
+        blocks.push(Block::Paragraph(changes.summary()));
+    }
+    for result in &campaign.cells {
+        blocks.push(Block::Table(fault_table(result)));
+    }
+    blocks.push(Block::Table(cell_table(campaign)));
+    blocks
+}
+
+fn run_dir(id: &str) -> PathBuf {
+    Path::new(RUNS_DIR).join(id)
+}
+
+/// Returns a link to the first anomaly with `key` on the page of a run.
+fn anomaly_link(id: &str, key: &FindingKey) -> Link {
+    Link::Page {
+        file: run_dir(id).join(REPORT_FILE),
+        anchor: key.to_string(),
+    }
+}
+
+fn finding(anomaly: &AnomalyCount) -> Section {
+    let key = anomaly.key.to_string();
+    let tone = if anomaly.category <= Category::FailedTest {
+        Tone::Failure
+    } else {
+        Tone::Warning
+    };
+    let title = format!(
+        "{}: {} ({})",
+        escape_control(&key),
+        pluralize(anomaly.runs, "run"),
+        anomaly.category.label()
+    );
+
+    let example = &anomaly.example;
+    let seed = crate::seed::display(&example.seed);
+    let origin = format!("{}, {}, seed {seed}", example.program, example.workload);
+    let mut description = Text::from(Span::from(origin).with_link(Link::Run {
+        dir: run_dir(&example.id),
+        anchor: key,
+        comment: String::new(),
+    }));
+    let summary = escape_and_truncate_end(&example.summary, MAX_SUMMARY_CHARS);
+    description.push(format!(": {summary}"));
+
+    let mut paragraphs = vec![description];
+    if !anomaly.triggers.is_empty() {
+        paragraphs.push(describe_triggers(anomaly));
+    }
+    paragraphs.extend(anomaly.describe_consequences().map(Text::from));
+    Section {
+        title: Span::new(tone, title),
+        paragraphs,
+    }
+}
+
+fn describe_triggers(anomaly: &AnomalyCount) -> Text {
+    let mut spans = Vec::new();
+    for trigger in anomaly.triggers.iter().take(MAX_TRIGGERS) {
+        // Other faults may cause the same symptom through another bug.
+        let is_other =
+            trigger.id != anomaly.example.id && trigger.faults != anomaly.triggers[0].faults;
+        let link = if is_other {
+            Link::Run {
+                dir: run_dir(&trigger.id),
+                anchor: anomaly.key.to_string(),
+                comment: trigger.faults.join(", "),
+            }
+        } else {
+            anomaly_link(&trigger.id, &anomaly.key)
+        };
+        spans.push(Span::from(escape_control(&trigger.describe())).with_link(link));
+    }
+
+    let mut text = Text::from("Fails with ");
+    text.push_truncated_list(spans, anomaly.triggers.len());
+    text.push(".");
+    text
+}
+
+fn change_table(changes: &Changes) -> Table {
+    let columns = [
+        ("change", Column::Name),
+        ("anomaly", Column::Sentences),
+        ("program", Column::Name),
+        ("workload", Column::Name),
+        ("before", Column::Number),
+        ("now", Column::Number),
+    ];
+    let mut table = Table::new("Changes", &columns);
+    for change in &changes.changes {
+        let tone = match change.status {
+            ChangeStatus::New => Tone::Failure,
+            ChangeStatus::Fixed => Tone::Success,
+            ChangeStatus::StillFailing | ChangeStatus::NotTested => Tone::Warning,
+        };
+        table.rows.push(vec![
+            Span::new(tone, change.status.label()).into(),
+            change.key.to_string().into(),
+            change.program.as_str().into(),
+            change.workload.as_str().into(),
+            change.runs_before.to_string().into(),
+            change.runs_now.to_string().into(),
+        ]);
+    }
+    table
+}
+
+fn fault_table(result: &CellResult) -> Table {
+    let cell = &result.cell;
+    let title = format!("Roles and faults of {} ({})", cell.program, cell.label());
+    let columns = ["role", "fault", "short", "long", "repeated"].map(|name| (name, Column::Name));
+
+    let mut table = Table::new(title, &columns);
+    for row in &result.fault_table {
+        let mut cells = vec![row.role.as_str().into(), row.fault.as_str().into()];
+        for entry in row.columns() {
+            cells.push(entry.map(injection_span).unwrap_or_default().into());
+        }
+        table.rows.push(cells);
+    }
+    table
+}
+
+fn injection_span(entry: &InjectionResult) -> Span {
+    let Some(verdict) = entry.outcome.severity() else {
+        return Span::new(Tone::Faint, entry.label());
+    };
+
+    let dir = run_dir(&entry.id);
+    let link = if entry.outcome == InjectionOutcome::Passed {
+        Link::Page {
+            file: dir.join(REPORT_FILE),
+            anchor: String::new(),
+        }
+    } else {
+        Link::Run {
+            dir,
+            anchor: String::new(),
+            comment: String::new(),
+        }
+    };
+    Span::new(Tone::from_verdict(verdict), entry.label()).with_link(link)
+}
+
+fn cell_table(campaign: &CampaignDocument) -> Table {
+    let columns = [
+        ("program", Column::Name),
+        ("workload", Column::Name),
+        ("result", Column::Verdict),
+        ("failed", Column::Number),
+        ("note", Column::Sentences),
+    ];
+    let mut table = Table::new("", &columns);
+    for result in &campaign.cells {
+        table.rows.push(vec![
+            result.cell.program.as_str().into(),
+            result.cell.label().into(),
+            Span::verdict(result.verdict).into(),
+            format!("{} / {}", result.invalid, result.runs).into(),
+            cell_note(result),
+        ]);
+    }
+    table
+}
+
+/// Returns the number of runs with each failure, and any other remarks about a cell.
+pub(in crate::render) fn cell_note(result: &CellResult) -> Text {
+    let mut note = Text::default();
+    note.push_list(result.failures.iter().map(|failure| {
+        Span::from(format!("{} {}", failure.runs, failure.key))
+            .with_link(anomaly_link(&failure.id, &failure.key))
+    }));
+
+    let remarks = result.remarks();
+    if !remarks.is_empty() {
+        if !result.failures.is_empty() {
+            note.push("; ");
+        }
+        note.push(remarks);
+    }
+    note
+}

@@ -1,0 +1,115 @@
+//! The table of a class, its common mistakes, and the submissions that were not graded.
+
+use std::path::Path;
+
+use checker::formatting::{format_truncated_list, pluralize};
+
+use super::{Block, Column, Link, Section, Span, Table, Text, Tone};
+use crate::document::{ClassDocument, FailureGroup, Submission};
+use crate::outcome::{STAFF_REPORT_FILE, submission_dir};
+use crate::quote::{escape_and_truncate_end, escape_control};
+
+/// The number of items that a mistake lists.
+const MAX_ITEMS: usize = 8;
+/// The maximum length of the first failure in the row of a submission.
+const MAX_NOTE_CHARS: usize = 140;
+/// The maximum length of the example of a mistake.
+const MAX_EXAMPLE_CHARS: usize = 300;
+/// The maximum length of the reason for a missing grade, which ends with advice.
+const MAX_REASON_CHARS: usize = 500;
+
+/// Returns everything but the table of submissions, with at most `limit` entries in each list.
+pub(in crate::render) fn remarks(class: &ClassDocument, limit: usize) -> Vec<Block> {
+    let mut blocks = Vec::from_iter(class.roster_notes().into_iter().map(Block::Paragraph));
+    blocks.extend(mistakes(class, limit).into_iter().take(limit));
+    blocks.extend(undecided(class, limit));
+    blocks
+}
+
+/// Returns a row per submission. The first items get a column each, named by `item_titles`.
+pub(in crate::render) fn submission_table(class: &ClassDocument, item_titles: &[&str]) -> Table {
+    let mut columns = vec![("submission", Column::Name), ("points", Column::Number)];
+    columns.extend(item_titles.iter().map(|&title| (title, Column::Score)));
+    columns.push(("first failure", Column::Sentences));
+
+    let mut table = Table::new("", &columns);
+    table.is_compact = true;
+    for submission in &class.submissions {
+        let grade = &submission.grade;
+        let mut row = vec![
+            name_span(submission).into(),
+            Span::points(grade.verdict, grade.score()).into(),
+        ];
+        // The submissions in an edited file may have different items.
+        for index in 0..item_titles.len() {
+            let item = grade.items.get(index);
+            let points = item.map(|item| Span::points(item.verdict, item.decided_points()));
+            row.push(points.unwrap_or_default().into());
+        }
+        row.push(escape_and_truncate_end(&submission.first_failure(), MAX_NOTE_CHARS).into());
+        table.rows.push(row);
+    }
+    table
+}
+
+/// Returns the name of a submission, with a link to its complete report.
+fn name_span(submission: &Submission) -> Span {
+    let name = Span::from(escape_control(&submission.name));
+    if !submission.is_finished() {
+        return name;
+    }
+    name.with_link(Link::Page {
+        file: submission_dir(Path::new(""), submission).join(STAFF_REPORT_FILE),
+        anchor: String::new(),
+    })
+}
+
+/// Returns a section for each mistake, the most common first. Each lists up to `limit` names.
+pub(in crate::render) fn mistakes(class: &ClassDocument, limit: usize) -> Vec<Block> {
+    let groups = class.failure_groups();
+    Vec::from_iter(groups.iter().map(|group| mistake(group, limit)))
+}
+
+fn mistake(group: &FailureGroup<'_>, limit: usize) -> Block {
+    let FailureGroup {
+        example,
+        submissions,
+        items,
+    } = group;
+    let count = pluralize(submissions.len(), "submission");
+    let title = format!("{count}: {}", example.failure_title());
+
+    let names = submissions.iter().copied().take(limit).map(name_span);
+    let mut affected = Text::default();
+    affected.push_truncated_list(names.collect(), submissions.len());
+    let noun = if items.len() == 1 { "item" } else { "items" };
+    let ids = format_truncated_list(items.iter().map(ToString::to_string), MAX_ITEMS);
+    affected.push(format!(" failed the {noun} {ids}."));
+
+    let note = escape_and_truncate_end(&example.note, MAX_EXAMPLE_CHARS);
+    let name = escape_control(&submissions[0].name);
+    Block::Section(Section {
+        title: Span::new(Tone::Strong, title),
+        paragraphs: vec![affected, format!("{name}: {note}").into()],
+    })
+}
+
+/// Returns a section for each remedy, with up to `limit` submissions that have undecided items.
+pub(in crate::render) fn undecided(class: &ClassDocument, limit: usize) -> Vec<Block> {
+    let mut blocks = Vec::new();
+    for (remedy, submissions) in class.undecided_by_remedy() {
+        let mut paragraphs = Vec::new();
+        for submission in submissions.iter().take(limit) {
+            let reason = escape_and_truncate_end(&submission.first_failure(), MAX_REASON_CHARS);
+            let mut text = Text::from(name_span(submission));
+            text.push(format!(": {reason}"));
+            paragraphs.push(text);
+        }
+        paragraphs.push(format!("What to do: {remedy}").into());
+
+        let count = pluralize(submissions.len(), "submission");
+        let title = Span::new(Tone::Warning, format!("Not fully graded: {count}"));
+        blocks.push(Block::Section(Section { title, paragraphs }));
+    }
+    blocks
+}

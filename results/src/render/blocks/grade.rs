@@ -1,0 +1,224 @@
+//! The score table of a grade, and the causes of its lost points.
+
+use checker::Verdict;
+use checker::formatting::pluralize;
+
+use super::{Block, Column, Link, Span, Table, Text, Tone};
+use crate::document::{GradeDocument, ItemResult};
+use crate::quote::escape_control;
+
+/// The marker in the score table for a weak item, which almost any program passes.
+const WEAK_MARKER: &str = "*";
+
+/// Items that failed for the same reason.
+pub(in crate::render) type ItemGroup<'a> = Vec<&'a ItemResult>;
+
+/// Groups the failed items by cause, in the order of the suite. An item whose failure was shrunk
+/// leads its group, so that reports show it.
+pub(in crate::render) fn group_by_cause(grade: &GradeDocument) -> Vec<ItemGroup<'_>> {
+    let mut causes: Vec<ItemGroup<'_>> = Vec::new();
+    for item in &grade.items {
+        if item.verdict == Verdict::Valid {
+            continue;
+        }
+        match causes
+            .iter_mut()
+            .find(|cause| have_same_cause(cause[0], item))
+        {
+            Some(cause) => cause.push(item),
+            None => causes.push(vec![item]),
+        }
+    }
+
+    for cause in &mut causes {
+        cause.sort_by_key(|item| item.failed_run().is_none_or(|run| run.reduction.is_none()));
+    }
+    causes
+}
+
+/// Returns whether two items failed for the same known reason.
+fn have_same_cause(first: &ItemResult, second: &ItemResult) -> bool {
+    !first.cause.is_none()
+        && first.cause == second.cause
+        && (first.program == second.program || first.note == second.note)
+}
+
+/// Returns the 1-based number of the cause for which `item` failed.
+fn cause_number(causes: &[ItemGroup<'_>], item: &ItemResult) -> Option<usize> {
+    let index = causes
+        .iter()
+        .position(|cause| cause.iter().any(|member| member.id == item.id))?;
+    Some(index + 1)
+}
+
+/// Names the items of a cause, and the points that it has cost.
+pub(in crate::render) fn cause_title(cause: &ItemGroup<'_>) -> String {
+    const MAX_LISTED_ITEMS: usize = 4;
+
+    let ids: Vec<&str> = cause.iter().map(|item| item.id.as_str()).collect();
+    let items = if ids.len() <= MAX_LISTED_ITEMS {
+        ids.join(", ")
+    } else {
+        format!("{} items", ids.len())
+    };
+
+    let points: u64 = cause
+        .iter()
+        .map(|item| u64::from(item.max_points.saturating_sub(item.points)))
+        .sum();
+    let outcome = if cause[0].verdict == Verdict::Unknown {
+        "undecided"
+    } else {
+        "lost"
+    };
+    format!("{} {outcome}: {items}", pluralize(points, "point"))
+}
+
+/// Returns the id of the element that explains the cause with this 1-based number.
+pub(in crate::render) fn cause_anchor(number: usize) -> String {
+    format!("cause-{number}")
+}
+
+/// States the score in one sentence.
+pub(in crate::render) fn describe_score(grade: &GradeDocument) -> String {
+    match grade.score() {
+        Some(points) => format!("{points} of {} points.", grade.max_points),
+        None if grade.items.is_empty() => "No visible items.".to_owned(),
+        None => "Not graded.".to_owned(),
+    }
+}
+
+/// The place in which a score table is shown.
+#[derive(Clone, Copy, PartialEq)]
+pub(in crate::render) enum Reader {
+    /// The output of the command, which has times and a total.
+    Command,
+    /// The page of someone who has all results.
+    Staff,
+    /// The page that a student of a class gets.
+    Student,
+}
+
+/// Returns the score table for the output of a command, and its legend.
+pub(in crate::render) fn blocks(grade: &GradeDocument, causes: &[ItemGroup<'_>]) -> Vec<Block> {
+    let mut blocks = vec![Block::Table(score_table(grade, causes, Reader::Command))];
+    if grade.items.iter().any(|item| item.weak) {
+        blocks.push(Block::Paragraph(format!(
+            "{WEAK_MARKER} Weak check: this item is so permissive that almost any program passes."
+        )));
+    }
+    blocks
+}
+
+/// Returns a row per item. A failed item refers to its entry in `causes`, if it has one.
+pub(in crate::render) fn score_table(
+    grade: &GradeDocument,
+    causes: &[ItemGroup<'_>],
+    reader: Reader,
+) -> Table {
+    let mut columns = vec![
+        ("item", Column::Name),
+        ("result", Column::Verdict),
+        ("points", Column::Number),
+    ];
+    if reader == Reader::Command {
+        columns.push(("time", Column::Number));
+    }
+    columns.push(("note", Column::Sentences));
+
+    let mut table = Table::new("", &columns);
+    table.is_compact = !causes.is_empty() || !grade.uncaught_warnings().is_empty();
+    for item in &grade.items {
+        let cause = cause_number(causes, item);
+        table.rows.push(item_row(item, cause, reader));
+    }
+
+    if reader == Reader::Command {
+        let time_s: f64 = grade.items.iter().map(|item| item.time_s).sum();
+        let points = format!("{} / {}", grade.points, grade.max_points);
+        table.total = Some(vec![
+            Span::new(Tone::Strong, "total").into(),
+            Span::verdict(grade.verdict).into(),
+            Span::new(Tone::Strong, points).into(),
+            format_seconds(time_s).into(),
+            total_note(grade).into(),
+        ]);
+    }
+    table
+}
+
+fn item_row(item: &ItemResult, cause: Option<usize>, reader: Reader) -> Vec<Text> {
+    let mut verdict = Span::verdict(item.verdict);
+    if item.weak && reader == Reader::Command {
+        verdict.text += WEAK_MARKER;
+    }
+    let points = Span::points(item.verdict, item.decided_points()).text;
+
+    let mut row = vec![
+        item.id.as_str().into(),
+        verdict.into(),
+        format!("{points} / {}", item.max_points).into(),
+    ];
+    if reader == Reader::Command {
+        row.push(format_seconds(item.time_s).into());
+        row.push(short_note(item, cause).into());
+    } else {
+        row.push(long_note(item, cause, reader));
+    }
+    row
+}
+
+/// Returns the note of an item, or else its title. Often only the start fits into a terminal.
+fn short_note(item: &ItemResult, cause: Option<usize>) -> String {
+    let note = match item.note.as_str() {
+        "" => &item.title,
+        note => note,
+    };
+    match cause {
+        Some(number) => format!("{number}. {note}"),
+        None => note.to_owned(),
+    }
+}
+
+/// Returns the title of an item, a link to its cause or else its note, and its program.
+fn long_note(item: &ItemResult, cause: Option<usize>, reader: Reader) -> Text {
+    let mut text = Text::from(item.title.as_str());
+    if item.hidden_until().is_some() {
+        text.push(" (hidden)");
+    }
+
+    // Only the author of the suite can strengthen a weak item.
+    let shows_note = !item.note.is_empty() && (!item.weak || reader == Reader::Staff);
+    if let Some(number) = cause {
+        text.push(" · ");
+        text.push(Span::from(item.failure_kind()).with_link(Link::Anchor(cause_anchor(number))));
+    } else if shows_note {
+        text.push(Span::new(Tone::Faint, &item.note));
+    }
+
+    if !item.program.is_empty() {
+        text.push(Span::new(Tone::Faint, escape_control(&item.program)));
+    }
+    text
+}
+
+fn format_seconds(time_s: f64) -> String {
+    if time_s < 1.0 {
+        format!("{time_s:.2} s")
+    } else {
+        format!("{time_s:.1} s")
+    }
+}
+
+fn total_note(grade: &GradeDocument) -> String {
+    let passed = grade
+        .items
+        .iter()
+        .filter(|item| item.verdict == Verdict::Valid)
+        .count();
+    let mut note = format!("{passed} of {} items passed", grade.items.len());
+    if grade.interrupted {
+        note += " (interrupted)";
+    }
+    note
+}
