@@ -39,7 +39,6 @@ pub mod timeline;
 mod workload;
 
 pub use checks::custom_model::{ModelLaunchError, ModelLauncher, refuse_model};
-pub use checks::maelstrom::{PASS_REASON_KEY as MAELSTROM_PASSES, remove_maelstrom_note};
 pub use checks::side_channel::SIDE_CHANNEL;
 pub use client::generator::{
     ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup, ScriptError,

@@ -37,6 +37,10 @@ pub struct Anomaly<Id = u64> {
     pub control: Option<Control>,
     /// A description of the anomaly, with the actual and expected values.
     pub summary: String,
+    /// Sentences about the circumstances, which the harness has added after the check.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[doc(hidden)]
+    pub notes: Vec<String>,
     /// The reasoning that shows the contradiction, with one sentence per step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<Step<Id>>,
@@ -191,6 +195,7 @@ impl<Id> Anomaly<Id> {
             element: None,
             site: None,
             control: None,
+            notes: Vec::new(),
             summary: summary.into(),
             steps: Vec::new(),
             ops: Vec::new(),
@@ -226,6 +231,17 @@ impl<Id> Anomaly<Id> {
             .map_or(self.kind.as_str(), |site| &site.name)
     }
 
+    /// Returns the summary, followed by the notes.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn details(&self) -> String {
+        let mut text = self.summary.clone();
+        for note in &self.notes {
+            text += &format!(" {note}");
+        }
+        text
+    }
+
     /// Replaces every operation id, including those in the steps, with the result of `convert`.
     #[must_use]
     pub fn map_ops<New>(self, convert: impl Fn(Id) -> New) -> Anomaly<New> {
@@ -240,6 +256,7 @@ impl<Id> Anomaly<Id> {
             site: self.site,
             control: self.control,
             summary: self.summary,
+            notes: self.notes,
             steps: steps.collect(),
             ops: self.ops.into_iter().map(&convert).collect(),
             witness: self.witness.into_iter().map(&convert).collect(),

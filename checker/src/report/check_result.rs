@@ -74,8 +74,39 @@ pub struct CheckResult {
     /// The tests of the process whose success the check is about.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub test_run: Option<Box<TestRun>>,
+    /// A suggestion to change the options of the run. It is only for whoever chose them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub advice: Option<String>,
+    /// The reason why Maelstrom accepts what this check has found, phrased to follow "because".
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub maelstrom_passes: Option<String>,
+    /// The delays after the faults of a scenario.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recovery: Option<RecoveryTimes>,
+    /// The program's assertions by their messages, and whether each was satisfied or violated.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub satisfied: BTreeMap<String, bool>,
     /// Measurements that do not affect the verdict.
     pub stats: CheckStats,
+}
+
+/// The delays after the faults of a run, in whole seconds.
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecoveryTimes {
+    /// The time from the end of the last fault to the end of the tests.
+    pub tests_s: u64,
+    /// The time from the first attempt of the final tasks and reads to the last one.
+    pub final_s: u64,
+}
+
+impl RecoveryTimes {
+    /// Returns the times of the run with these checks.
+    #[must_use]
+    pub fn from_checks(checks: &[CheckResult]) -> Self {
+        let times = checks.iter().find_map(|check| check.recovery);
+        times.unwrap_or_default()
+    }
 }
 
 /// The points that a check earns if it passes.
@@ -144,6 +175,10 @@ impl CheckResult {
             anomalies: Vec::new(),
             score: None,
             test_run: None,
+            advice: None,
+            maelstrom_passes: None,
+            recovery: None,
+            satisfied: BTreeMap::new(),
             stats: CheckStats::new(),
         }
     }
@@ -183,7 +218,8 @@ impl CheckResult {
     ) -> Self {
         match evidence {
             Ok(evidence) => Self::valid(name, valid_summary, evidence),
-            Err(reason) => Self::untested(name, not_tested_summary(reason)),
+            Err(reason) => Self::untested(name, format!("Not tested: {reason}."))
+                .with_advice(LONGER_RUN_ADVICE),
         }
     }
 
@@ -199,14 +235,23 @@ impl CheckResult {
         self.examined.as_ref()
     }
 
-    /// Returns the summary, followed by the evidence if the check has passed.
+    /// Returns the summary, followed by any advice.
+    #[must_use]
+    pub fn summary_with_advice(&self) -> String {
+        match &self.advice {
+            Some(advice) => format!("{} {advice}", self.summary),
+            None => self.summary.clone(),
+        }
+    }
+
+    /// Returns the summary, followed by the evidence of a pass, or else by any advice.
     #[must_use]
     pub fn details(&self) -> String {
         match &self.examined {
             Some(evidence) if self.verdict == Verdict::Valid => {
                 format!("{} Examined {evidence}.", self.summary)
             }
-            _ => self.summary.clone(),
+            _ => self.summary_with_advice(),
         }
     }
 
@@ -224,31 +269,30 @@ impl CheckResult {
     pub fn set_unknown(&mut self, summary: String) {
         self.verdict = Verdict::Unknown;
         self.summary = summary;
+        self.advice = None;
         self.anomalies.clear();
     }
 
-    /// Removes each sentence that advises a longer run, for a reader who did not choose the run.
-    pub fn remove_run_advice(&mut self) {
-        let sentences = self.summary.split_inclusive(". ");
-        let kept: String = sentences
-            .filter(|sentence| !sentence.starts_with("Try a longer run"))
-            .collect();
-        kept.trim_end().clone_into(&mut self.summary);
-    }
-
-    /// Appends `message` to the summary of `anomalies[anomaly_index]`. For the first anomaly, also
-    /// updates the check's summary, which quotes it.
+    /// Adds a sentence to the notes of `anomalies[anomaly_index]`. The check's summary is about the
+    /// first anomaly, so it gets the notes of that one too.
     ///
     /// # Panics
     ///
     /// Panics if the index is out of bounds.
-    pub fn extend_summary(&mut self, anomaly_index: usize, message: &str) {
-        let summary = &mut self.anomalies[anomaly_index].summary;
-        let extended = format!("{summary} {message}");
+    pub fn add_note(&mut self, anomaly_index: usize, note: &str) {
+        self.anomalies[anomaly_index].notes.push(note.to_owned());
         if anomaly_index == 0 {
-            self.summary = self.summary.replacen(&*summary, &extended, 1);
+            self.summary += &format!(" {note}");
         }
-        *summary = extended;
+    }
+
+    /// Sets the advice.
+    #[must_use]
+    pub fn with_advice(self, advice: impl Into<String>) -> Self {
+        Self {
+            advice: Some(advice.into()),
+            ..self
+        }
     }
 
     /// Sets the category, which is [`CheckCategory::Workload`] at first.
@@ -265,13 +309,8 @@ impl CheckResult {
     }
 }
 
-/// The end of the summary of a check that a longer run might give something to examine.
+/// The advice of a check that a longer run might give something to examine.
 pub const LONGER_RUN_ADVICE: &str = "Try a longer run or a higher rate.";
-
-/// Formats the summary of a check that had nothing to examine. `reason` says what was missing.
-pub(crate) fn not_tested_summary(reason: &str) -> String {
-    format!("Not tested: {reason}. {LONGER_RUN_ADVICE}")
-}
 
 #[cfg(test)]
 mod tests {

@@ -26,9 +26,7 @@ mod verdict;
 
 pub use anomaly::{Anomaly, Control, Edge, FailureSite, Relation, Step};
 pub use anomaly_collector::AnomalyCollector;
-pub use check_result::LONGER_RUN_ADVICE;
-pub(crate) use check_result::not_tested_summary;
-pub use check_result::{CheckCategory, CheckResult, Score};
+pub use check_result::{CheckCategory, CheckResult, LONGER_RUN_ADVICE, RecoveryTimes, Score};
 pub use coverage::Coverage;
 pub use dot::to_dot;
 pub use evidence::Evidence;
@@ -295,7 +293,9 @@ impl Report {
             .collect();
         let count = self.violation_count.max(anomalies.len() as u64);
         let mut result = match verdict {
-            Verdict::Unknown if is_untested => CheckResult::untested(name, summary),
+            Verdict::Unknown if is_untested => {
+                CheckResult::untested(name, summary).with_advice(LONGER_RUN_ADVICE)
+            }
             Verdict::Unknown => CheckResult::unknown(name, summary),
             _ => AnomalyCollector::from_sample(anomalies, count)
                 .into_result(name, &summary, evidence),

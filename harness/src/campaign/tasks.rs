@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use checker::Verdict;
+use checker::report::RecoveryTimes;
 use results::VerdictDocument;
 use results::campaign::{Coverage, KnownFailures, RunRecord};
 use results::document::{FindingKey, ItemCause};
@@ -17,7 +18,7 @@ use sandbox::lookup;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use workloads::campaign::{PlannedRun, Profile};
-use workloads::checks::{RecoveryTimes, fault_count, leader_change_count};
+use workloads::checks::{fault_count, leader_change_count};
 use workloads::random::Seed;
 use workloads::scenario::TaskPhase;
 use workloads::{RunOptions, resolve_scenario};

@@ -264,7 +264,7 @@ fn valid_run_note(run: &VerdictDocument) -> String {
     let mut summaries = Vec::new();
     for check in &run.checks {
         let is_measurement = matches!(check.name.as_str(), "limits" | "bandwidth");
-        if is_measurement || check.stats.contains_key(workloads::MAELSTROM_PASSES) {
+        if is_measurement || check.maelstrom_passes.is_some() {
             summaries.push(check.summary.clone());
         }
     }
@@ -286,6 +286,15 @@ fn partial_credit(item: &Item, run: &VerdictDocument) -> u32 {
     }
 }
 
+/// Returns the note of a nested suite whose first failure is `failed`, which is one of `items`.
+pub(super) fn nested_note(failed: &ItemResult, items: &[ItemResult]) -> String {
+    if items.len() == 1 {
+        failed.note.clone()
+    } else {
+        format!("{}: {}", failed.id, failed.note)
+    }
+}
+
 /// Scores a nested suite in proportion to its own points, and copies the evidence from its first
 /// failure.
 pub(super) fn score_sub_suite(item: &Item, grade: &GradeDocument) -> ItemResult {
@@ -298,10 +307,9 @@ pub(super) fn score_sub_suite(item: &Item, grade: &GradeDocument) -> ItemResult 
         .iter()
         .find(|inner| inner.verdict != Verdict::Valid);
     if let Some(failed) = first_failure {
-        let note = match (&grade.start, grade.items.len()) {
-            (Some(start), _) => start.summary.clone(),
-            (None, 1) => failed.note.clone(),
-            (None, _) => format!("{}: {}", failed.id, failed.note),
+        let note = match &grade.start {
+            Some(start) => start.summary.clone(),
+            None => nested_note(failed, &grade.items),
         };
         result = ItemResult {
             points: u32::try_from(share).unwrap_or(item.points),

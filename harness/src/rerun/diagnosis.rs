@@ -3,11 +3,11 @@
 //! This is one step of the shrinker, and takes a few runs. `shrink` goes on to a minimal case.
 
 use checker::Verdict;
+use checker::report::RecoveryTimes;
 use checker::report::{AnomalyCategory, AnomalyKind};
 use results::VerdictDocument;
 use results::campaign::Diagnosis;
 use workloads::campaign::LONG_DEADLINE_S;
-use workloads::checks::RecoveryTimes;
 
 use super::Rerun;
 use super::shrink::{Miss, RunTrace, ShrinkStep, Shrinker, Target};

@@ -98,6 +98,6 @@ fn annotate(check: &mut CheckResult, thresholds: &BTreeMap<String, Threshold>) {
              {passing_ms} ms. The test may depend on the speed of threads, or on their order. \
              To avoid long stalls, pass --option max_stall=1ms."
         );
-        check.extend_summary(index, &message);
+        check.add_note(index, &message);
     }
 }

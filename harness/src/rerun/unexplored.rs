@@ -64,7 +64,7 @@ impl Controls {
             // With this seed, a test that needs a stall has passed without one.
             if anomaly.control.is_none() && self.failing.contains(anomaly.label()) {
                 anomaly.control = Some(Control::FailsUnexplored);
-                check.extend_summary(index, "It also fails without --explore.");
+                check.add_note(index, "It also fails without --explore.");
             }
         }
     }

@@ -12,7 +12,6 @@ use results::run_dir::{EvidenceQuery, RecordingSummary};
 use results::{RunDir, VerdictDocument};
 use workloads::Scenario;
 use workloads::event::ExitStatus;
-use workloads::remove_maelstrom_note;
 
 use super::clock::Reproducibility;
 use super::command::{ExecutionMode, replay_command, test_command};
@@ -47,9 +46,9 @@ pub(super) fn write_verdict(
 ) -> VerdictDocument {
     let mut report = run.outcome.report;
     if settings.trust().is_graded() {
+        // The suite has chosen the options, and not the reader.
         for check in &mut report.checks {
-            check.remove_run_advice();
-            remove_maelstrom_note(check);
+            check.advice = None;
         }
     }
     name_waiting_line(&mut report.checks, run.stacks.as_ref());
@@ -134,7 +133,7 @@ fn name_waiting_line(checks: &mut [CheckResult], stacks: Option<&NodeStacks>) {
         if let Some(index) = check.anomalies.iter().position(is_hang)
             && let Some(line) = find_waiting_line(&stacks.threads, check.anomalies[index].label())
         {
-            check.extend_summary(index, &format!("It had reached {line}."));
+            check.add_note(index, &format!("It had reached {line}."));
         }
     }
 }

@@ -214,10 +214,7 @@ fn run_without_requests_is_unknown() {
         .output();
 
     assert_eq!(outcome.exit_code, Some(3), "{outcome}");
-    let summary = outcome.check("progress")["summary"]
-        .as_str()
-        .expect("a summary");
-    assert!(summary.contains("Try a longer run"), "{summary}");
+    assert!(outcome.check("progress")["advice"].is_string(), "{outcome}");
 }
 
 #[test]

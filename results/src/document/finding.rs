@@ -104,8 +104,8 @@ impl VerdictDocument {
     /// Returns the findings, each with the summary of its first occurrence. Empty unless the run
     /// is invalid.
     #[must_use]
-    pub fn findings(&self) -> BTreeMap<FindingKey, &str> {
-        let mut summaries: BTreeMap<FindingKey, &str> = BTreeMap::new();
+    pub fn findings(&self) -> BTreeMap<FindingKey, String> {
+        let mut summaries: BTreeMap<FindingKey, String> = BTreeMap::new();
         if self.verdict != Verdict::Invalid {
             return summaries;
         }
@@ -115,11 +115,13 @@ impl VerdictDocument {
                 continue;
             }
             for anomaly in &check.anomalies {
-                summaries.entry(anomaly.into()).or_insert(&anomaly.summary);
+                summaries
+                    .entry(anomaly.into())
+                    .or_insert_with(|| anomaly.details());
             }
             summaries
                 .entry(FindingKey::from_check(check))
-                .or_insert(&check.summary);
+                .or_insert_with(|| check.summary.clone());
         }
         summaries
     }

@@ -134,7 +134,7 @@ fn failures_of(run: &VerdictDocument) -> BTreeMap<String, FailingTest> {
     let mut failures = BTreeMap::new();
     for anomaly in run.checks.iter().flat_map(|check| &check.anomalies) {
         if let Some(subject) = FindingKey::from(anomaly).subject {
-            let failure = to_failure(&subject, &anomaly.summary, anomaly.control);
+            let failure = to_failure(&subject, &anomaly.details(), anomaly.control);
             failures.entry(subject).or_insert(failure);
         }
     }

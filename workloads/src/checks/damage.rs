@@ -96,7 +96,7 @@ impl DiskEffects {
                     .steps
                     .extend(steps.iter().cloned().map(|text| Step { text, edge: None }));
                 if let Some(sentence) = describe_suspects(&self.find_suspects(anomaly)) {
-                    check.extend_summary(index, &sentence);
+                    check.add_note(index, &sentence);
                 }
             }
         }

@@ -49,7 +49,7 @@ impl RecoveryDeadline {
                 "The nodes had {} s to recover (--recovery).",
                 self.recovery_s
             );
-            check.extend_summary(0, &note);
+            check.add_note(0, &note);
         }
     }
 }

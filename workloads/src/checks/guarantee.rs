@@ -336,7 +336,7 @@ impl Monitor for GuaranteeMonitor<'_> {
         if result.verdict() == Verdict::Invalid
             && let Some(reason) = self.maelstrom_pass_reason()
         {
-            result = result.with_stat(maelstrom::PASS_REASON_KEY, reason);
+            result.maelstrom_passes = Some(reason.to_owned());
         }
 
         for anomaly in &mut result.anomalies {

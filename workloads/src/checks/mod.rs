@@ -38,7 +38,6 @@ use guarantee::GuaranteeMonitor;
 pub(crate) use guarantee::MAX_STEPS;
 use panic_guard::PanicGuard;
 pub use panic_guard::{CaughtPanic, catch_panic};
-pub use recovery::RecoveryTimes;
 use scenario::ScenarioResults;
 pub use self_reports::{satisfied_assertions, worst_self_report};
 use side_channel::{SIDE_CHANNEL, SideChannelMonitor, SideChannelResult};

@@ -2,33 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use checker::report::CheckResult;
-use serde::{Deserialize, Serialize};
+use checker::report::RecoveryTimes;
 
 use crate::event::{Event, NodeEventKind};
 use crate::workload::scenario::{Layout, TaskPhase};
-
-const STAT: &str = "recovery";
-
-/// The delays after the faults of a run, in whole seconds.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RecoveryTimes {
-    /// The time from the end of the last fault to the end of the tests.
-    pub tests_s: u64,
-    /// The time from the first attempt of the final tasks and reads to the last one.
-    pub final_s: u64,
-}
-
-impl RecoveryTimes {
-    /// Returns the times of the run with these checks.
-    #[must_use]
-    pub fn from_checks(checks: &[CheckResult]) -> Self {
-        checks
-            .iter()
-            .find_map(|check| Self::deserialize(check.stats.get(STAT)?).ok())
-            .unwrap_or_default()
-    }
-}
 
 /// Derives [`RecoveryTimes`] from the events of a run.
 #[derive(Default)]
@@ -82,12 +59,10 @@ impl RecoveryTimer {
         self.first_attempt_ns.get_or_insert(now_ns);
     }
 
-    /// Adds the times to the statistics of a check, if there was any delay after a fault.
-    pub(super) fn add_to(&self, check: CheckResult) -> CheckResult {
-        if self.last_fault_ns.is_none() || self.times == RecoveryTimes::default() {
-            return check;
-        }
-        check.with_stat(STAT, serde_json::json!(self.times))
+    /// Returns the times, if there was any delay after a fault.
+    pub(super) fn times(&self) -> Option<RecoveryTimes> {
+        let has_delay = self.last_fault_ns.is_some() && self.times != RecoveryTimes::default();
+        has_delay.then_some(self.times)
     }
 }
 

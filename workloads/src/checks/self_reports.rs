@@ -11,8 +11,6 @@ use crate::event::{AssertionState, Event, NodeEventKind, SelfReport};
 
 const ASSERTIONS: &str = "assertions";
 const SANITIZER: &str = "sanitizer";
-/// The statistic that tells for each assertion whether it has been satisfied.
-const SATISFIED_STAT: &str = "satisfied";
 /// Limit on the unsatisfied assertions that a summary names.
 const MAX_LISTED: usize = 5;
 
@@ -97,23 +95,25 @@ impl SelfReports {
     /// others.
     pub(super) fn finish(self, checks: &mut Vec<CheckResult>) {
         let summary = self.pass_summary();
-        let satisfied: serde_json::Value = self
+        let satisfied = self
             .states
             .iter()
-            .map(|(message, state)| (message, *state != AssertionState::Unsatisfied))
+            .map(|(message, state)| (message.clone(), *state != AssertionState::Unsatisfied))
             .collect();
 
         let has_violations = !self.violations.is_empty();
         if !has_violations && let Some(reason) = self.unreadable {
-            let result = CheckResult::unknown(ASSERTIONS, reason);
-            checks.push(result.with_stat(SATISFIED_STAT, satisfied));
+            let mut result = CheckResult::unknown(ASSERTIONS, reason);
+            result.satisfied = satisfied;
+            checks.push(result);
         } else if !self.states.is_empty() {
             // Assertions must be satisfied within a campaign, and not within each run.
             let evidence = Evidence::new(self.states.len() as u64, "assertion")
                 .ok_or("no assertion was declared");
-            let result = self.violations.into_result(ASSERTIONS, &summary, evidence);
+            let mut result = self.violations.into_result(ASSERTIONS, &summary, evidence);
+            result.satisfied = satisfied;
             let position = if has_violations { 0 } else { checks.len() };
-            checks.insert(position, result.with_stat(SATISFIED_STAT, satisfied));
+            checks.insert(position, result);
         }
 
         if let Some(result) = self.defects.into_failure(SANITIZER) {
@@ -145,15 +145,10 @@ impl SelfReports {
 /// violated.
 #[must_use]
 pub fn satisfied_assertions(checks: &[CheckResult]) -> BTreeMap<String, bool> {
-    let mut assertions = BTreeMap::new();
-    for check in checks {
-        if let Some(serde_json::Value::Object(states)) = check.stats.get(SATISFIED_STAT) {
-            for (message, is_satisfied) in states {
-                assertions.insert(message.clone(), is_satisfied.as_bool() == Some(true));
-            }
-        }
-    }
-    assertions
+    checks
+        .iter()
+        .flat_map(|check| check.satisfied.clone())
+        .collect()
 }
 
 /// Returns the worse of the `assertions` and `sanitizer` checks, if the run has any.

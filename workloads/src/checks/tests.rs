@@ -148,7 +148,7 @@ fn run_without_requests_is_unknown() {
     let report = check_events(&[ready]);
     assert!(
         find_check(&report, "progress")
-            .summary
+            .details()
             .contains("Try a longer run")
     );
 }

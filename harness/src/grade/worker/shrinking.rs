@@ -6,12 +6,14 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use checker::Verdict;
 use results::VerdictDocument;
 use results::document::{GradeDocument, ItemCause, ItemResult};
 use results::run_dir::CANDIDATE_DIR;
 
 use super::notices::NoticeSender;
 use super::{GradeNotice, Subject};
+use crate::grade::points::nested_note;
 use crate::grade::{GradeObserver, SuiteSource};
 use crate::program::Program;
 use crate::rerun::shrink::quick::{Budget, estimate_search, shrink_failure};
@@ -104,13 +106,21 @@ fn find_failures(
 fn enter_run(items: &mut [ItemResult], shrunk: &VerdictDocument) {
     for item in items {
         enter_run(&mut item.items, shrunk);
-        if let Some(run) = item
-            .runs
-            .iter_mut()
-            .find(|run| run.run_dir == shrunk.run_dir)
-        {
-            run.reduction.clone_from(&shrunk.reduction);
-            item.note = item.note.replace(&run.summary, &run.reported().summary);
-        }
+        let mut runs = item.runs.iter_mut();
+        let Some(run) = runs.find(|run| run.run_dir == shrunk.run_dir) else {
+            continue;
+        };
+        run.reduction.clone_from(&shrunk.reduction);
+
+        let mut inner_items = item.items.iter();
+        item.note = match inner_items.find(|inner| inner.verdict != Verdict::Valid) {
+            Some(failed) => nested_note(failed, &item.items),
+            // The note of an item that was expected to fail is about that expectation.
+            None if item.cause == ItemCause::None => continue,
+            None => match &item.uncaught {
+                Some(error) => format!("{error} {}", run.reported().summary),
+                None => run.reported().summary.clone(),
+            },
+        };
     }
 }

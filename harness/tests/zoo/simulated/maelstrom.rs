@@ -1,8 +1,8 @@
 //! Tests bugs that Maelstrom's checks miss, and services with injected failures.
 
 use checker::Verdict;
+use workloads::RunOptions;
 use workloads::checks::RunReport;
-use workloads::{RunOptions, remove_maelstrom_note};
 
 use crate::zoo::trial::{bug_options, overall_verdict, run_trial, trial_options, workload_bugs};
 
@@ -40,22 +40,19 @@ fn has_maelstrom_note(report: &RunReport) -> bool {
     report
         .checks
         .iter()
-        .any(|check| check.summary.contains("Maelstrom would pass this"))
+        .any(|check| check.details().contains("Maelstrom would pass this"))
 }
 
 #[test]
 fn bugs_missed_by_maelstrom_fail_unless_lenient() {
     for (workload, bug) in MISSED_BY_MAELSTROM {
-        let mut strict = run_bug(workload, bug, false);
+        let strict = run_bug(workload, bug, false);
         let lenient = run_bug(workload, bug, true);
 
         assert_eq!(overall_verdict(&strict), Verdict::Invalid, "{bug}");
         assert!(has_maelstrom_note(&strict), "{bug}");
         assert_eq!(overall_verdict(&lenient), Verdict::Valid, "{bug}");
         assert!(!has_maelstrom_note(&lenient), "{bug}");
-
-        strict.checks.iter_mut().for_each(remove_maelstrom_note);
-        assert!(!has_maelstrom_note(&strict), "{bug}");
     }
 }
 

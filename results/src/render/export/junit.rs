@@ -156,7 +156,7 @@ fn check_case(check: &CheckResult, run: &VerdictDocument) -> TestCase {
     // A violation does not count if the machine may have caused it.
     let status = status(
         check.verdict().min(run.verdict),
-        &check.summary,
+        &check.summary_with_advice(),
         kind,
         &text,
     );
@@ -180,7 +180,7 @@ fn test_cases(check: &CheckResult, run: &VerdictDocument) -> Vec<TestCase> {
             (_, Some(anomaly)) => {
                 let details = CheckResult::from_anomaly(&name, anomaly.clone());
                 let text = check_text(&details, &run.evidence);
-                status(verdict, &anomaly.summary, anomaly.kind.as_str(), &text)
+                status(verdict, &anomaly.details(), anomaly.kind.as_str(), &text)
             }
             (TestStatus::Failed, None) => status(verdict, "The test failed.", "wrong-exit", ""),
             (TestStatus::Passed | TestStatus::Flaky, None) => TestCaseStatus::success(),

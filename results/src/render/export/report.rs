@@ -291,7 +291,7 @@ impl TestReport {
             ..ReportCase::new(
                 &check.name,
                 check.verdict().min(run.verdict),
-                &check.summary,
+                &check.summary_with_advice(),
             )
             .with_evidence(Some(run))
         });

@@ -222,7 +222,7 @@ impl Story {
                 pluralize(self.omitted_events, "other event")
             );
         }
-        text += &format!("\n\n**Result:** {}\n", escape_markdown(&anomaly.summary));
+        text += &format!("\n\n**Result:** {}\n", escape_markdown(&anomaly.details()));
 
         if let Some(Excerpt { process, lines, .. }) = self.excerpt {
             text += &format!(

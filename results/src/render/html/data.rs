@@ -77,7 +77,7 @@ fn viewer_entry(trace: &Trace, anomaly: &Anomaly) -> Value {
     json!({
         "kind": anomaly.kind,
         "identity": FindingKey::from(anomaly).to_string(),
-        "summary": anomaly.summary,
+        "summary": anomaly.details(),
         "steps": explanation_steps(&anomaly.steps),
         "meaning": anomaly.kind.meaning(),
         "lines": lines,

@@ -95,7 +95,7 @@ pub(super) fn render_first_anomaly(
 fn render_section(check: &CheckResult, anomaly: &Anomaly, table: &str, style: Style) -> String {
     let mut explanation = String::new();
     if !check.summary.starts_with(&anomaly.summary) {
-        explanation += &format_paragraph(&anomaly.summary, 2, style.columns());
+        explanation += &format_paragraph(&anomaly.details(), 2, style.columns());
     }
     for step in explanation_steps(&anomaly.steps) {
         explanation += &format_paragraph(&step, 2, style.columns());

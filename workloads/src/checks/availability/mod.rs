@@ -15,7 +15,6 @@ use checker::history::{ErrorName, Operation};
 use checker::report::{Anomaly, AnomalyCollector, CheckCategory, CheckResult, Evidence};
 use protocol::error_code::TXN_CONFLICT;
 
-use crate::checks::maelstrom;
 use crate::event::Event;
 use crate::monitor::Monitor;
 use crate::options::{Availability, RunOptions};
@@ -246,7 +245,7 @@ impl Monitor for PerKindMonitor {
         let pass_summary = "Nearly all requests of each type completed.";
         let evidence = Evidence::new(self.all.total(), "request")
             .ok_or("faults or the startup excused every request");
-        let result = AnomalyCollector::from(self.violations())
+        let mut result = AnomalyCollector::from(self.violations())
             .into_result(AVAILABILITY, pass_summary, evidence)
             .with_stat("ok_share", self.all.completed_fraction());
 
@@ -254,10 +253,9 @@ impl Monitor for PerKindMonitor {
             && self.rule.threshold < 1.0
             && self.meets_lenient_threshold();
         if maelstrom_passes {
-            result.with_stat(maelstrom::PASS_REASON_KEY, "it tolerates failed requests")
-        } else {
-            result
+            result.maelstrom_passes = Some("it tolerates failed requests".to_owned());
         }
+        result
     }
 }
 

@@ -207,7 +207,7 @@ fn lenient_mode_requires_half_of_requests_to_complete() {
         let result = TestRun::from_name("g-counter")
             .check("add", |n| (n % 4 < failures_in_four).then_some(UNAVAILABLE));
         assert_eq!(result.verdict(), Verdict::Invalid);
-        result.stats.contains_key(maelstrom::PASS_REASON_KEY)
+        result.maelstrom_passes.is_some()
     };
 
     assert!(is_warning(1));

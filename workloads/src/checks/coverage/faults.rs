@@ -321,18 +321,22 @@ impl FaultCoverage {
     }
 
     /// Returns the reason and the remedy if no fault took effect.
-    pub(super) fn find_gap(&self) -> Option<&'static str> {
+    pub(super) fn find_gap(&self) -> Option<Gap> {
         if self.awaits_event {
-            return Some(
-                "no event matched `nemesis_after` while a fault waited. The events are `connect`, \
-                 `accept`, and the `create`, `rename`, `remove`, `truncate` or `sync` of a file.",
-            );
+            let reason = "no event matched `nemesis_after` while a fault waited. The events are \
+                          `connect`, `accept`, and the `create`, `rename`, `remove`, `truncate` or \
+                          `sync` of a file.";
+            return Some(Gap {
+                reason,
+                advice: None,
+            });
         }
         if !self.counts().is_empty() {
             return None;
         }
 
         let classes = &self.overlapping;
+        let mut advice = None;
         let reason = if classes.is_empty() && self.has_hit_text_log {
             "the disk faults hit only text logs, which the programs neither sync nor read. If such \
              a file holds data, name it with `file` in a [[fault]]."
@@ -343,11 +347,12 @@ impl FaultCoverage {
         } else if classes.is_empty() && !self.open_commands.is_empty() {
             "the command of the fault never succeeded. Its output is in the directory `nodes`."
         } else if self.started == 0 {
+            advice = Some("Try a longer run or other faults.");
             "none of the requested faults started, because the syncs or messages that they wait \
-             for never occurred. Try a longer run or other faults."
+             for never occurred."
         } else if classes.is_empty() {
-            "no fault was active while a client or a task was at work. Try a longer run, a lower \
-             --nemesis-interval, or a [[fault]]."
+            advice = Some("Try a longer run, a lower --nemesis-interval, or a [[fault]].");
+            "no fault was active while a client or a task was at work."
         } else if classes.keys().all(|class| class.kind == Fault::Duplicate) {
             "the nodes sent no UDP datagrams to each other, and TCP discards duplicates. Choose \
              another fault."
@@ -361,8 +366,15 @@ impl FaultCoverage {
             "the faults affect only the traffic between nodes, and there was none. Check that the \
              nodes form one cluster, or inject faults such as kill and pause."
         };
-        Some(reason)
+        Some(Gap { reason, advice })
     }
+}
+
+/// The reason why no fault took effect.
+pub(super) struct Gap {
+    pub(super) reason: &'static str,
+    /// A remedy that is only for whoever chose the options.
+    pub(super) advice: Option<&'static str>,
 }
 
 /// Returns the `from` and `to` of the `[[fault]]` tables that count only if their links are used.

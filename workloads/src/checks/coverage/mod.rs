@@ -188,13 +188,18 @@ impl<'a> Coverage<'a> {
                           nodes, use --loss.";
             return Some(reason.to_owned());
         }
-
-        if self.needs_faults
-            && let Some(gap) = self.faults.find_gap()
-        {
-            return Some(format!("Not tested: {gap}"));
-        }
         None
+    }
+
+    /// Returns the result if the run has tested too little, or if no fault took effect.
+    fn untested_result(&self) -> Option<CheckResult> {
+        if let Some(reason) = self.find_gap() {
+            return Some(CheckResult::untested(NAME, reason));
+        }
+        let gap = self.faults.find_gap().filter(|_| self.needs_faults)?;
+        let mut result = CheckResult::untested(NAME, format!("Not tested: {}", gap.reason));
+        result.advice = gap.advice.map(str::to_owned);
+        Some(result)
     }
 
     /// Returns the result, given those of the `other` checks and the names of the rules that
@@ -207,11 +212,11 @@ impl<'a> Coverage<'a> {
     ) -> Option<CheckResult> {
         let result = if let Some(reason) = &self.unstarted_faults {
             CheckResult::untested(NAME, reason)
-        } else if let Some(reason) = self.find_gap() {
+        } else if let Some(result) = self.untested_result() {
             if others.iter().any(|check| check.verdict() != Verdict::Valid) {
                 return None;
             }
-            CheckResult::untested(NAME, reason)
+            result
         } else {
             let evidence = Evidence::new(self.event_count, "event").ok_or("nothing happened");
             CheckResult::from_evidence(NAME, &self.summary(stats, matched_rules), evidence)
@@ -219,9 +224,7 @@ impl<'a> Coverage<'a> {
 
         let faults: usize = self.faults.counts().values().sum();
         let mut result = result.with_category(CheckCategory::Setup);
-        if let Some(timer) = &self.recovery {
-            result = timer.add_to(result);
-        }
+        result.recovery = self.recovery.as_ref().and_then(RecoveryTimer::times);
         if self.faults.aimed_count > 0 {
             result = result.with_stat(AIMED_STAT, self.faults.aimed_count);
         }

@@ -15,10 +15,6 @@ use checker::{Guarantee, ModelKind, Settings, Verdict};
 use crate::checks::Stats;
 use crate::checks::side_channel::SIDE_CHANNEL;
 
-/// The statistics key that marks a failed check as one that Maelstrom would pass. Its value is the
-/// reason, phrased to follow "because".
-pub const PASS_REASON_KEY: &str = "maelstrom_passes";
-
 /// Returns the reason that Maelstrom accepts a history that violates `guarantee`, or `None` if
 /// Maelstrom also rejects it.
 pub(crate) fn history_pass_reason(
@@ -73,7 +69,7 @@ fn pass_reason(check: &CheckResult, workload: &str, stats: &Stats) -> Option<Str
         "convergence" if has_only(&[AnomalyKind::LostWrite, AnomalyKind::Diverged]) => {
             "it makes no final reads of transactional stores"
         }
-        _ => check.stats.get(PASS_REASON_KEY)?.as_str()?,
+        _ => check.maelstrom_passes.as_deref()?,
     };
     Some(reason.to_owned())
 }
@@ -100,7 +96,7 @@ pub(super) fn may_excuse_anomaly(kind: AnomalyKind) -> bool {
 /// Marks the failed checks that Maelstrom would pass.
 ///
 /// With `--lenient`, these failures become warnings. Otherwise, if no other check failed, their
-/// summaries note that Maelstrom would pass the run.
+/// advice says that Maelstrom would pass the run.
 pub(crate) fn apply_rules(
     checks: &mut [CheckResult],
     workload: &str,
@@ -134,23 +130,11 @@ pub(crate) fn apply_rules(
             );
             check.excuse(warning);
         } else if passes_all {
-            check.summary += &format_note(&reason);
+            check.advice = Some(format!(
+                "Maelstrom would pass this because {reason}. Use --lenient to apply Maelstrom's \
+                 rules."
+            ));
         }
-        check
-            .stats
-            .insert(PASS_REASON_KEY.to_owned(), reason.into());
-    }
-}
-
-fn format_note(reason: &str) -> String {
-    format!(
-        " Maelstrom would pass this because {reason}. Use --lenient to apply Maelstrom's rules."
-    )
-}
-
-/// Removes the note that Maelstrom would pass `check`, for a reader who did not choose the rules.
-pub fn remove_maelstrom_note(check: &mut CheckResult) {
-    if let Some(serde_json::Value::String(reason)) = check.stats.get(PASS_REASON_KEY) {
-        check.summary = check.summary.replace(&format_note(reason), "");
+        check.maelstrom_passes = Some(reason);
     }
 }

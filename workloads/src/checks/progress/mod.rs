@@ -201,9 +201,12 @@ impl ProgressCheck {
 
     /// Returns a "not tested" message if a required function was never invoked. This is not an
     /// anomaly: it either follows from another failure or is not caused by a node.
-    fn not_invoked_message(&self) -> Option<String> {
+    fn not_invoked_result(&self) -> Option<CheckResult> {
         if !self.any_ready && self.invoked == 0 {
-            return Some("Not tested: no node became ready.".to_owned());
+            return Some(CheckResult::untested(
+                Self::NAME,
+                "Not tested: no node became ready.",
+            ));
         }
         let missing: Vec<&RequiredOp> = self
             .required
@@ -213,28 +216,43 @@ impl ProgressCheck {
         let first_missing = missing.first()?;
 
         let kinds: Vec<&str> = missing.iter().map(|op| op.kind.as_str()).collect();
+        let summary = format!(
+            "Not tested: no {} request was ever sent.",
+            kinds.join(" or ")
+        );
         let hint = match &first_missing.waits_for {
             Some(name) => {
                 format!("The request needs a value for {{{name}}}, but no response provided one.")
             }
             None if self.is_scripted => "Add a [[request]] for it.".to_owned(),
-            None => LONGER_RUN_ADVICE.to_owned(),
+            None => {
+                let result = CheckResult::untested(Self::NAME, summary);
+                return Some(result.with_advice(LONGER_RUN_ADVICE));
+            }
         };
-
-        Some(format!(
-            "Not tested: no {} request was ever sent. {hint}",
-            kinds.join(" or ")
+        Some(CheckResult::untested(
+            Self::NAME,
+            format!("{summary} {hint}"),
         ))
     }
 
-    /// Returns the reason why a run without anomalies does not pass, if there is one.
-    fn unknown_reason(&self) -> Option<String> {
+    /// Returns the result for a run without anomalies, unless it passes.
+    fn unknown_result(&self) -> Option<CheckResult> {
         if self.is_interrupted {
-            return Some("The run was stopped before progress could be checked.".to_owned());
+            let summary = "The run was stopped before progress could be checked.";
+            return Some(CheckResult::unknown(Self::NAME, summary));
         }
-        if let Some(message) = self.not_invoked_message() {
-            return Some(message);
+        if let Some(result) = self.not_invoked_result() {
+            return Some(result);
         }
+        Some(CheckResult::untested(
+            Self::NAME,
+            self.not_acknowledged_message()?,
+        ))
+    }
+
+    /// Returns a "not tested" message if a function was never acknowledged, but that is no anomaly.
+    fn not_acknowledged_message(&self) -> Option<String> {
         if let Some(message) = self.unavailable_message() {
             return Some(message);
         }
@@ -409,10 +427,8 @@ impl Monitor for ProgressCheck {
         }
 
         if anomalies.is_empty()
-            && let Some(reason) = self.unknown_reason()
+            && let Some(result) = self.unknown_result()
         {
-            let mut result = CheckResult::unknown(Self::NAME, reason);
-            result.is_untested = !self.is_interrupted;
             return result;
         }
 

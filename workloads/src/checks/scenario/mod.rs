@@ -202,7 +202,7 @@ impl<'a> ScenarioResults<'a> {
                 && let Some(test) = attempt.to_test_run(None).unfinished_test()
             {
                 anomaly.site = Some(Box::new(test_site(test)));
-                check.extend_summary(index, &describe::describe_unfinished_test(test));
+                check.add_note(index, &describe::describe_unfinished_test(test));
             }
         }
     }
@@ -212,7 +212,7 @@ impl<'a> ScenarioResults<'a> {
         let kind = check.anomalies.first().map(|anomaly| anomaly.kind);
         if matches!(kind, Some(AnomalyKind::TimedOut | AnomalyKind::WrongExit)) {
             for (_, sentence) in self.silences.iter().take(MAX_SILENCES) {
-                check.extend_summary(0, sentence);
+                check.add_note(0, sentence);
             }
         }
     }

@@ -28,9 +28,7 @@ use serde_json::{Map, Number, Value};
 use crate::eventual::{new_violation, parse_integer, unknown_function};
 use crate::history::{EventKind, History, Op, Replicas, Val};
 use crate::interface::{Function, Interface};
-use crate::report::{
-    Anomaly, AnomalyCollector, AnomalyKind, Observations, Report, UnsupportedOp, not_tested_summary,
-};
+use crate::report::{Anomaly, AnomalyCollector, AnomalyKind, Observations, Report, UnsupportedOp};
 use lower_bounds::{LowerBound, LowerBounds, ObservedRead};
 use subset_sums::SubsetSums;
 
@@ -352,7 +350,6 @@ impl<'a> CounterChecker<'a> {
         let regressions = std::mem::take(&mut self.regressions);
         let violations = finals.chain(out_of_bounds).chain(regressions);
 
-        let not_tested = not_tested_summary("nothing was added");
         let unknown_reason = if self.non_integer_count > 0 {
             Some("Some values are not integers, so the total could not be checked.")
         } else if self.final_reads().next().is_none() {
@@ -363,7 +360,7 @@ impl<'a> CounterChecker<'a> {
                  totals.",
             )
         } else if self.acknowledged == DeltaSum::default() {
-            Some(not_tested.as_str())
+            Some("Not tested: nothing was added.")
         } else {
             None
         };

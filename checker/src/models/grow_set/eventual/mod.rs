@@ -25,9 +25,7 @@ use crate::eventual::{new_violation, unknown_function};
 use crate::formatting::pluralize;
 use crate::history::{EventKind, History, Op, Replicas, Val};
 use crate::interface::{Function, Interface};
-use crate::report::{
-    Anomaly, AnomalyCollector, AnomalyKind, Observations, Report, UnsupportedOp, not_tested_summary,
-};
+use crate::report::{Anomaly, AnomalyCollector, AnomalyKind, Observations, Report, UnsupportedOp};
 
 /// Maximum number of distinct never-added elements to track, which bounds memory use.
 const MAX_PHANTOMS: usize = 10_000;
@@ -343,13 +341,12 @@ impl<'a> GrowSetChecker<'a> {
             .iter()
             .filter(|element| element.is_acknowledged)
             .count();
-        let not_tested = not_tested_summary("no element was acknowledged");
         let unknown_reason = if self.non_list_reads > 0 {
             Some("Some reads did not return a list, so their contents could not be checked.")
         } else if self.final_reads().is_empty() {
             Some("No final read succeeded, so lost elements could not be checked.")
         } else if acknowledged == 0 {
-            Some(not_tested.as_str())
+            Some("Not tested: no element was acknowledged.")
         } else {
             None
         };
