@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 struct KindDef {
     id: &'static str,
     label: &'static str,
+    rule: &'static str,
     meaning: &'static str,
     example: &'static str,
     hint: &'static str,
@@ -16,6 +17,7 @@ struct KindDef {
 macro_rules! anomaly_kinds {
     ($($(#[$attribute:meta])* $kind:ident = $id:literal {
         $(label: $label:literal,)?
+        $(rule: $rule:literal,)?
         meaning: $meaning:literal,
         $(example: $example:literal,)?
         $(hint: $hint:literal,)?
@@ -39,6 +41,7 @@ macro_rules! anomaly_kinds {
                 id: $id,
                 // The label if the row has one, and otherwise the id.
                 label: [$($label,)? $id][0],
+                rule: concat!($($rule)?),
                 meaning: $meaning,
                 example: concat!($($example)?),
                 hint: concat!($($hint)?),
@@ -100,6 +103,13 @@ impl AnomalyKind {
     #[must_use]
     pub fn label(self) -> &'static str {
         self.def().label
+    }
+
+    /// Returns the requirement that the anomaly breaks, unless that depends on the workload.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn rule(self) -> Option<&'static str> {
+        Some(self.def().rule).filter(|rule| !rule.is_empty())
     }
 
     /// Returns an explanation of the anomaly and its usual causes.

@@ -80,9 +80,9 @@ pub(crate) enum Command {
         #[command(flatten)]
         filters: store::RunFilters,
     },
-    /// Explain an anomaly, workload, model, consistency level or fault.
+    /// Explain an anomaly, workload, suite, model, consistency level or fault.
     Explain {
-        /// An anomaly, workload, model, consistency level or fault.
+        /// An anomaly, workload, suite, model, consistency level or fault.
         name: String,
         /// Print the workload's TOML file for use as a template.
         #[arg(long)]

@@ -60,11 +60,26 @@ pub(crate) fn load(name: &str, settings: &Settings) -> Result<Suite, FatalError>
     let base = path.parent().unwrap_or(Path::new(""));
     let find =
         |name: &str| scenario::load_for_suite(&files, base, name, settings).map_err(Box::from);
-    let mut suite = Suite::parse(&text, &find).map_err(invalid_file)?;
+    let mut suite = match Suite::parse(&text, &find) {
+        Ok(suite) => suite,
+        Err(_) if !name.ends_with(".toml") && text.parse::<toml::Table>().is_err() => {
+            return Err(not_a_suite_error(name));
+        }
+        Err(errors) => return Err(invalid_file(errors)),
+    };
     for item in &mut suite.items {
         resolve_paths(&mut item.kind, base, settings)?;
     }
     Ok(suite)
+}
+
+fn not_a_suite_error(name: &str) -> FatalError {
+    let hint = format!(
+        "If it is your program, choose a suite from `splitbrain list suites`, and run:\n  \
+         splitbrain grade SUITE --bin {}",
+        results::quote::shell_quote(name)
+    );
+    FatalError::usage(format!("{name} is not a suite: expected a TOML file")).with_hint(&hint)
 }
 
 fn is_path(name: &str) -> bool {

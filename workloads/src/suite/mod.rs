@@ -53,7 +53,7 @@ pub struct Suite {
     pub name: String,
     /// A one-line description, shown in listings.
     pub title: String,
-    /// Notes that help readers interpret the score.
+    /// The rules of the exercise, for the HTML report and `splitbrain explain`.
     pub notes: Option<String>,
     /// Whether the times of run items are adapted to the measured timing of the program.
     pub calibrate: bool,

@@ -39,7 +39,7 @@ struct RawHeader {
     /// A one-line description, shown in listings.
     #[schemars(example = "A short description")]
     title: String,
-    /// Notes that help readers interpret the score.
+    /// The rules of the exercise, for the HTML report and `splitbrain explain`.
     notes: Option<String>,
     /// Whether to measure the program's election timeout, and to stretch the times of all run items
     /// if it is not about 200 ms.

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use clap::Args;
 use results::outcome::{CommandOutcome, ResultDocument, write_class_file};
+use results::quote::shell_quote;
 use results::run_dir::DirLock;
 use results::{Exit, RunDir, render};
 use serde_json::json;
@@ -63,6 +64,10 @@ pub(crate) struct GradeArgs {
     /// You can also pass a workload name or workload file.
     #[arg(required_unless_present = "merge")]
     suite: Option<String>,
+
+    /// A program without `--bin`, which is refused with a hint.
+    #[arg(hide = true)]
+    stray_program: Option<String>,
 
     /// Run only this item (repeatable).
     #[arg(long, value_name = "ID")]
@@ -185,6 +190,15 @@ pub(crate) fn run(
         return reports.print_and_publish(&outcome, *format, output, settings);
     };
 
+    if let Some(program) = &args.stray_program {
+        let hint = format!(
+            "To grade this program, run:\n  splitbrain grade {} --bin {}",
+            shell_quote(&name),
+            shell_quote(program)
+        );
+        return Err(FatalError::usage(format!("unexpected argument `{program}`")).with_hint(&hint));
+    }
+
     let source = SuiteSelection {
         name,
         items: args.item.clone(),
@@ -273,7 +287,7 @@ fn grade_program(
                 access,
             };
             grade_all(vec![task], suite, &dir, &mut live, &mut executor)?;
-            live.finish(suite)
+            live.finish()
         }
         Err(error) => unprepared_grade(suite, &error),
     };

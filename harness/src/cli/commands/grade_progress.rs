@@ -65,7 +65,6 @@ impl GradeObserver for ProgressReporter<'_> {
 pub(super) struct LiveGrade<'a> {
     grade: GradeDocument,
     is_final: bool,
-    has_started_item: bool,
     reports: &'a ReportFlags,
     progress: ProgressReporter<'a>,
 }
@@ -82,21 +81,14 @@ impl<'a> LiveGrade<'a> {
         Ok(Self {
             grade,
             is_final: false,
-            has_started_item: false,
             reports,
             progress: ProgressReporter::new(output),
         })
     }
 
     /// Ends the progress output, and returns the grade.
-    pub(super) fn finish(mut self, suite: &Suite) -> GradeDocument {
+    pub(super) fn finish(mut self) -> GradeDocument {
         self.progress.line = None;
-        // The notes explain the scoring, so omit them if the program failed to start.
-        if let Some(notes) = &suite.notes
-            && self.has_started_item
-        {
-            self.progress.output.info(&format!("{}\n", notes.trim()));
-        }
         self.grade.interrupted |= !self.is_final;
         self.grade
     }
@@ -127,10 +119,7 @@ impl<'a> LiveGrade<'a> {
 impl GradeListener for LiveGrade<'_> {
     fn on_notice(&mut self, notice: GradeNotice) {
         match notice {
-            GradeNotice::ItemStart(id) => {
-                self.has_started_item = true;
-                self.progress.start_line(&id);
-            }
+            GradeNotice::ItemStart(id) => self.progress.start_line(&id),
             GradeNotice::Status(status) => {
                 if let Some(line) = &self.progress.line {
                     line.set_status(&status);

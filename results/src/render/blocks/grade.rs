@@ -74,6 +74,11 @@ pub(in crate::render) fn cause_title(cause: &ItemGroup<'_>) -> String {
     format!("{} {outcome}: {items}", pluralize(points, "point"))
 }
 
+/// Returns the rule that the reported failure of an item breaks, if that is known.
+pub(in crate::render) fn broken_rule(item: &ItemResult) -> Option<&'static str> {
+    item.failed_run()?.reported().primary_anomaly()?.kind.rule()
+}
+
 /// Returns the id of the element that explains the cause with this 1-based number.
 pub(in crate::render) fn cause_anchor(number: usize) -> String {
     format!("cause-{number}")

@@ -13,7 +13,8 @@ use super::run::uncaught_notice;
 use super::table::{Cell, Controls, table};
 use crate::document::{GradeDocument, ItemCause, ItemResult, VerdictDocument};
 use crate::render::blocks::grade::{
-    ItemGroup, Reader, cause_anchor, cause_title, describe_score, group_by_cause, score_table,
+    ItemGroup, Reader, broken_rule, cause_anchor, cause_title, describe_score, group_by_cause,
+    score_table,
 };
 use crate::run_dir::{REPORT_FILE, START_DIR};
 use crate::trace::Trace;
@@ -115,6 +116,9 @@ impl GradePage<'_> {
             section.card id=(cause_anchor(number)) {
                 h2 { (cause_title(cause)) }
                 @if first.has_run() { p.soft { "Test: " (render_code_spans(first.name())) } }
+                @if let Some(rule) = broken_rule(first) {
+                    p.soft { "Rule: " (render_code_spans(rule)) }
+                }
                 @if let Some((_, evidence)) = failures.first() { (evidence) }
                 @for (name, evidence) in failures.iter().skip(1) {
                     details { summary { "Also: " (render_code_spans(name)) } (evidence) }

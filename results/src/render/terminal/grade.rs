@@ -14,17 +14,20 @@ use super::run::{
 use super::stuck::{SHORT, render_node_state};
 use super::style::{Style, Tone};
 use super::text::{
-    display_width, footer_line, format_paragraph, indent_lines, join_sections, wrap,
+    display_width, footer_line, format_paragraph, indent_lines, join_sections, verdict_paragraph,
+    wrap,
 };
 use crate::document::{GradeDocument, ItemResult, VerdictDocument};
 use crate::quote::escape_control;
-use crate::render::blocks::grade::{ItemGroup, blocks, cause_title, group_by_cause};
+use crate::render::blocks::grade::{
+    ItemGroup, blocks, broken_rule, cause_title, describe_score, group_by_cause,
+};
 
 /// The maximum number of causes shown with evidence. Further causes get only a one-sentence note.
 const MAX_DETAILED_CAUSES: usize = 3;
 
-/// Renders a grade, reporting each cause of lost points once. The score table comes last so that it
-/// stays on screen.
+/// Renders a grade: the score, then each cause of lost points once. The score table comes last so
+/// that it stays on screen.
 #[must_use]
 pub fn grade_report(grade: &GradeDocument, style: Style) -> String {
     if let Some(start) = &grade.start {
@@ -48,6 +51,9 @@ pub fn grade_report(grade: &GradeDocument, style: Style) -> String {
             Tone::Faint,
             "Use --verbose for every failed item and more ways to debug.",
         );
+        if !grade.rules.is_empty() {
+            text += &style.paint(Tone::Faint, "\nThe HTML report has all rules of the suite.");
+        }
         parts.push(text + "\n");
     }
 
@@ -89,10 +95,6 @@ fn render_start_failure(grade: &GradeDocument, start: &VerdictDocument, style: S
         }
     }
 
-    let points = format!(
-        "{} of {} points. No items were run because of this error.",
-        grade.points, grade.max_points,
-    );
     // Show only the first anomaly, since the others are its consequences.
     let reason = start
         .primary_anomaly()
@@ -102,7 +104,7 @@ fn render_start_failure(grade: &GradeDocument, start: &VerdictDocument, style: S
         render_header(grade, style),
         format_paragraph(reason, 0, style.columns()) + &indent_lines(&stderr, 2),
         render_node_state(&start.evidence, SHORT, style),
-        points + "\n" + &run_line,
+        format!("No items were run because of this error.\n{run_line}"),
     ])
 }
 
@@ -120,6 +122,9 @@ fn render_cause_section(index: usize, cause: &ItemGroup<'_>, style: Style) -> St
         head += &format_paragraph(&format!("Test: {}", item.title), 0, style.columns());
     }
     head += &format_paragraph(&item.note, 0, style.columns());
+    if let Some(rule) = broken_rule(item) {
+        head += &format_paragraph(&format!("Rule: {rule}"), 0, style.columns());
+    }
     if index >= MAX_DETAILED_CAUSES {
         return head;
     }
@@ -225,7 +230,8 @@ fn render_header(grade: &GradeDocument, style: Style) -> String {
         "" => &grade.suite,
         title => title,
     };
-    let mut text = style.paint(Tone::Strong, title);
+    let mut text = verdict_paragraph(grade.verdict, &describe_score(grade), style);
+    text += &style.paint(Tone::Strong, title);
     if !grade.bin.is_empty() {
         text += &format!(": {}", grade.bin.join(" "));
     }

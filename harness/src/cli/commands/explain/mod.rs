@@ -1,14 +1,15 @@
-//! `splitbrain explain`: describes anomalies, workloads, models, consistency levels and faults.
+//! `splitbrain explain`: describes anomalies, workloads, suites, models, levels and faults.
 
 pub(crate) mod concepts;
 
 use checker::report::AnomalyKind;
 use results::Exit;
+use results::quote::shell_quote;
 use workloads::options::similar_names;
 use workloads::workload_names;
 
 use crate::cli::output::{Output, Row};
-use crate::cli::{FatalError, names, workload};
+use crate::cli::{FatalError, names, suite, workload};
 use crate::program::Settings;
 
 /// Runs `splitbrain explain`. With `as_file`, prints the workload's TOML file instead of a
@@ -22,11 +23,15 @@ pub(crate) fn run(
     // Some names, such as `g-set`, are both a workload and a model.
     let concept = concepts::explain(name, output);
     let is_workload = workloads::workload_by_name(name).is_ok();
+    let rules = explain_suite(name, output, settings);
     if as_file {
         output.print(&workload::from_argument(name, settings)?.text)?;
-    } else if is_workload || name.ends_with(".toml") {
+    } else if is_workload || (name.ends_with(".toml") && rules.is_none()) {
         let workload = workload::from_argument(name, settings)?;
         workload::print_spec(&workload, output)?;
+        if let Some(rules) = rules {
+            output.print(&format!("\n{rules}"))?;
+        }
         if let Some(concept) = concept {
             output.print(&format!(
                 "\nThere is also a model with this name:\n\n{concept}"
@@ -35,11 +40,27 @@ pub(crate) fn run(
     } else {
         let text = explain_anomaly(name, output)
             .or(concept)
+            .or(rules)
             .or_else(|| usage_hint(name))
             .ok_or_else(|| unknown_name_error(name))?;
         output.print(&text)?;
     }
     Ok(Exit::Valid)
+}
+
+/// Returns the rules of a built-in suite or of a suite file, if it has any.
+fn explain_suite(name: &str, output: &Output, settings: &Settings) -> Option<String> {
+    let suite = suite::load(name, settings).ok()?;
+    let notes = suite.notes?;
+    let paragraphs = notes.trim().split("\n\n");
+    let wrapped = Vec::from_iter(paragraphs.map(|text| output.wrap(&text.replace('\n', " "))));
+    let rules = wrapped.join("\n");
+    Some(format!(
+        "Rules of the suite {}:\n\n{rules}\nTo grade a program:\n\n  \
+         splitbrain grade {} --bin PROGRAM\n",
+        suite.name,
+        shell_quote(name)
+    ))
 }
 
 /// Explains an anomaly or a protocol problem.
