@@ -142,7 +142,9 @@ fn transfer(entry: &Entry, from: u32, to: u32, depth: u32) -> io::Result<()> {
         });
     }
 
-    if entry.metadata.uid() == from {
+    // Its owner could move root's files out of it, to places where they are never cleaned up.
+    let keeps_roots_files = to != 0 && depth == MAX_DEPTH && entry.metadata.is_dir();
+    if entry.metadata.uid() == from && !keeps_roots_files {
         result = result.and(sys::set_owner(entry.file.as_fd(), to, to));
     }
     result

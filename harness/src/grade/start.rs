@@ -18,6 +18,7 @@ impl Grader<'_> {
     pub(super) async fn check_start(&mut self) -> Option<VerdictDocument> {
         let items = &self.request.suite.items;
         let program = common_program(self.request)?;
+        let options = startup_options(self.request)?;
         let dir = self.request.dir.join(START_DIR);
         if self.observer.on_step_start(&dir).is_some() {
             return None;
@@ -26,7 +27,7 @@ impl Grader<'_> {
         let request = RunRequest {
             program: program.clone(),
             seed: self.request.seed,
-            options: startup_options(items),
+            options,
             location: RunLocation::Exact(dir.clone()),
             verify: false,
             harmless_refusals: Vec::new(),
@@ -80,8 +81,9 @@ fn common_program(request: &GradeRequest) -> Option<&Program> {
     Some(program)
 }
 
-/// Returns the options of a run that only initializes one node.
-fn startup_options(items: &[Item]) -> RunOptions {
+/// Returns the options of a run that only initializes one node. Returns `None` if that would show
+/// the `init` message of a hidden item.
+fn startup_options(request: &GradeRequest) -> Option<RunOptions> {
     let mut options = RunOptions {
         workload: "echo".to_owned(),
         workload_text: None,
@@ -93,18 +95,25 @@ fn startup_options(items: &[Item]) -> RunOptions {
     };
 
     // A workload may add fields to `init` that the program requires.
-    let first_run = items.iter().find_map(|item| match &item.kind {
-        ItemKind::Run(run) => Some(run),
-        _ => None,
-    });
-    if let Some(run) = first_run
+    let first_run = request
+        .suite
+        .items
+        .iter()
+        .find_map(|item| match &item.kind {
+            ItemKind::Run(run) => Some((item, run)),
+            _ => None,
+        });
+    if let Some((item, run)) = first_run
         && let Ok(workload) = resolve_workload(&run.options)
         && workload.has_custom_init()
     {
+        if request.hides_any_of(item) {
+            return None;
+        }
         options.workload = workload.options.workload.clone();
         options.workload_text = workload.options.workload_text.clone();
     }
-    options
+    Some(options)
 }
 
 /// Returns whether an item starts by sending `init`, as every run does.

@@ -54,5 +54,6 @@ mod links;
 mod machine;
 mod replays;
 mod sandbox;
+mod shared;
 mod teacher_files;
 mod tracer;

@@ -31,6 +31,9 @@ pub enum HostFault {
     /// A call failed because of this limit, which applies to all programs of the user together.
     #[error("this user's programs have reached a limit. Use fewer --jobs, or raise {0}")]
     UserQuota(&'static str),
+    /// The holder of a lock runs in real time, so no virtual time is right for the wait.
+    #[error("a program needed a file that a process outside the run had locked")]
+    ForeignLock,
     /// One of the tracer's own system calls failed with this `errno`.
     #[error("{}", io::Error::from_raw_os_error(*.0))]
     Tracer(i32),

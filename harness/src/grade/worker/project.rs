@@ -9,6 +9,7 @@ use super::{GradeTask, Prepared, Subject};
 use crate::grade::layout::SubmissionLayout;
 use crate::grade::{GradeTarget, SuiteSource};
 use crate::prepare::{BuildOptions, PrepareError, Workspace, run_in_place};
+use crate::program::sandbox_policy::Trust;
 use crate::program::{Program, join_entry};
 use crate::supervisor::cancellation::RunLimits;
 
@@ -32,7 +33,9 @@ impl Project<'_> {
         limits: RunLimits,
     ) -> Result<Prepared, PrepareError> {
         let workspace = &self.workspace;
-        let may_use_original = workspace.settings.host_user().is_none();
+        // Only a copy is marked as a submission. In place, a search for its manifest could go on
+        // into the course.
+        let may_use_original = task.trust != Trust::Submission;
         let unchanged_dir = self
             .original
             .filter(|dir| may_use_original && workspace.is_exact_copy_of(dir));

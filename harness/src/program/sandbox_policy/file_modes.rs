@@ -51,15 +51,14 @@ pub(crate) fn find_private_paths(workers: &[&WorkerAccess], settings: &Settings)
 
     // A solution is usually next to its suite, or in the same repository.
     for file in suite_files.iter().map(|file| real_path(file)) {
-        let repositories = file
+        private.extend(file.parent().map(Path::to_owned));
+        for checkout in file
             .ancestors()
-            .filter(|dir| lookup::exists(dir.join(".git")));
-        private.extend(
-            file.parent()
-                .into_iter()
-                .chain(repositories)
-                .map(Path::to_owned),
-        );
+            .filter(|dir| lookup::exists(dir.join(".git")))
+        {
+            private.push(checkout.to_owned());
+            private.extend(find_repositories(checkout));
+        }
     }
     // A report may not exist yet, but must be closed for a replay.
     let absolute = private.iter().flat_map(std::path::absolute);
@@ -74,6 +73,33 @@ pub(crate) fn find_private_paths(workers: &[&WorkerAccess], settings: &Settings)
         }
     }
     paths
+}
+
+/// Returns the places with the history of a Git checkout. Those of a worktree or of a shared clone
+/// are outside of it. See gitrepository-layout(5).
+fn find_repositories(checkout: &Path) -> Vec<PathBuf> {
+    let read = |file: PathBuf| fs::read_to_string(file).unwrap_or_default();
+    let own_dir = match read(checkout.join(".git"))
+        .trim_end()
+        .strip_prefix("gitdir: ")
+    {
+        Some(dir) => checkout.join(dir),
+        None => checkout.join(".git"),
+    };
+    let common_dir = own_dir.join(read(own_dir.join("commondir")).trim_end());
+    let objects = common_dir.join("objects");
+
+    let mut dirs = vec![real_path(&common_dir)];
+    for alternate in read(objects.join("info/alternates")).lines() {
+        dirs.push(real_path(&objects.join(alternate).join("..")));
+    }
+    // The main checkout has the same files.
+    for dir in &mut dirs {
+        if dir.ends_with(".git") {
+            dir.pop();
+        }
+    }
+    dirs
 }
 
 /// Returns the largest parts of the tree at `path` that `view` lacks.
@@ -173,7 +199,7 @@ pub(crate) fn refuse_open_files<'a>(
 
     let file = shell_quote(&file.to_string_lossy());
     let refusal = IsolationError::Refused {
-        risk: format!("reading {file} outside of the item that names it"),
+        risk: format!("reading {file} although only some items or submissions name it"),
         remedy: format!(
             "If it is no secret, pass --sandbox-read {file}. Otherwise grade on a machine with \
              namespaces or Landlock."

@@ -59,7 +59,8 @@ impl RetriedCall {
     /// Returns whether the call may block with these arguments, and can be made non-blocking.
     fn needs_variant(self, world: &World, call: &Syscall) -> bool {
         match self {
-            Self::Flock => call.int_arg(1) & libc::LOCK_NB == 0,
+            // Even with `LOCK_NB`, a busy lock may belong to a process outside of the run.
+            Self::Flock => true,
             Self::Fcntl => matches!(call.int_arg(1), libc::F_SETLKW | libc::F_OFD_SETLKW),
             Self::Msgrcv => call.int_arg(4) & libc::IPC_NOWAIT == 0,
             Self::Msgsnd => call.int_arg(3) & libc::IPC_NOWAIT == 0,
@@ -77,6 +78,12 @@ pub(super) fn handle(world: &mut World, call: &Syscall, retried: RetriedCall) ->
     };
     if let Some(result) = attempt.try_execute(world, call) {
         return SyscallAction::Return(result);
+    }
+    if retried == RetriedCall::Flock {
+        super::quotas::on_busy_lock(world, call);
+        if call.int_arg(1) & libc::LOCK_NB != 0 {
+            return super::fail_with(libc::EWOULDBLOCK);
+        }
     }
 
     match deadline(world, call, retried) {

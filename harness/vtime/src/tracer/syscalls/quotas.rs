@@ -1,4 +1,4 @@
-//! Notices a call that fails because its user has used up a quota.
+//! Notices a call that fails because its user has used up a quota, or has locked a shared file.
 //!
 //! Other programs of that user count too, also in other namespaces. Such a failure therefore says
 //! nothing about the caller.
@@ -35,6 +35,17 @@ pub(super) fn execute(
         world.failures.record(HostFault::UserQuota(quota));
     }
     SyscallAction::Return(result)
+}
+
+/// Records a failure of the machine if `flock` has found a file locked although no node holds a
+/// lock. Runs can share only the files that they cannot write to.
+pub(super) fn on_busy_lock(world: &mut World, call: &Syscall) {
+    let get_flags = [call.args[0], libc::F_GETFL as u64, 0, 0, 0, 0];
+    let flags = world.inject(call.thread, libc::SYS_fcntl, get_flags);
+    let is_read_only = flags.is_some_and(|flags| flags as i32 & libc::O_ACCMODE == libc::O_RDONLY);
+    if is_read_only && !(0..world.nodes.len()).any(|node| world.holds_file_lock(node)) {
+        world.failures.record(HostFault::ForeignLock);
+    }
 }
 
 fn has_free_descriptor(world: &mut World, call: &Syscall) -> bool {
