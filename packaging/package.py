@@ -5,6 +5,7 @@ A binary for another architecture requires qemu-user and that architecture's bin
 import base64
 import gzip
 import hashlib
+import io
 import platform
 import shutil
 import subprocess
@@ -14,8 +15,10 @@ import tempfile
 import zipfile
 from pathlib import Path
 
+sys.dont_write_bytecode = True
+import notices
+
 ROOT = Path(__file__).resolve().parent.parent
-LICENCES = sorted(ROOT.glob("LICENSE-*"))
 # The files that the README's commands use.
 EXAMPLES = [f"examples/{name}" for name in ("counter.py", "campaign.toml", "register.edn")]
 SUMMARY = "Jepsen-style test harness for distributed systems, with deterministic replay"
@@ -38,18 +41,21 @@ def printed(binary, *args):
     return subprocess.check_output([*emulator, binary, *args])
 
 
-def archive(binary, _version):
+def archive(binary, _version, licenses):
     """Builds the tarball. Its name has no version, so the latest release has a stable URL."""
     path = binary.with_name(f"splitbrain-{machine_of(binary)}-linux.tar.gz")
     with tarfile.open(path, "w:gz") as packed:
-        for file in [binary, *LICENCES]:
-            packed.add(file, file.name)
+        packed.add(binary, binary.name)
+        for name, data in licenses.items():
+            entry = tarfile.TarInfo(name)
+            entry.size, entry.mtime = len(data), binary.stat().st_mtime
+            packed.addfile(entry, io.BytesIO(data))
         for example in EXAMPLES:
             packed.add(ROOT / example, example)
     return path
 
 
-def wheel(binary, version):
+def wheel(binary, version, licenses):
     """Builds a wheel whose only script is the binary. It is static, so it works with any libc."""
     systems = [f"manylinux_2_17_{machine_of(binary)}", f"musllinux_1_1_{machine_of(binary)}"]
     name = f"splitbrain-{version}"
@@ -61,7 +67,7 @@ def wheel(binary, version):
             f"Metadata-Version: 2.1\nName: splitbrain\nVersion: {version}\nSummary: {SUMMARY}\n"
             "License: MIT OR Apache-2.0\nDescription-Content-Type: text/markdown\n\n"
         ).encode() + (ROOT / "README.md").read_bytes(),
-        **{f"{name}.dist-info/{file.name}": file.read_bytes() for file in LICENCES},
+        **{f"{name}.dist-info/licenses/{file}": data for file, data in licenses.items()},
         **{f"{name}.data/data/share/splitbrain/{it}": (ROOT / it).read_bytes() for it in EXAMPLES},
     }
     record = ""
@@ -78,7 +84,7 @@ def wheel(binary, version):
     return path
 
 
-def deb(binary, version):
+def deb(binary, version, licenses):
     """Builds the Debian package, including the man page and shell completions."""
     machine = DEBIAN_MACHINES[machine_of(binary)]
     files = {
@@ -89,7 +95,8 @@ def deb(binary, version):
         "usr/bin/splitbrain": binary.read_bytes(),
         "usr/share/man/man1/splitbrain.1.gz": gzip.compress(printed(binary, "generate", "man"), mtime=0),
         "usr/share/bash-completion/completions/splitbrain": printed(binary, "generate", "completions", "bash"),
-        "usr/share/doc/splitbrain/copyright": b"\n".join(file.read_bytes() for file in LICENCES),
+        "usr/share/doc/splitbrain/copyright": f"Splitbrain is under MIT OR Apache-2.0. See {', '.join(licenses)}.\n".encode(),
+        **{f"usr/share/doc/splitbrain/{file}": data for file, data in licenses.items()},
         **{f"usr/share/splitbrain/{it}": (ROOT / it).read_bytes() for it in EXAMPLES},
     }
     path = binary.with_name(f"splitbrain_{version}_{machine}.deb")
@@ -109,7 +116,10 @@ def main(built, directory, *wanted):
     strip = f"{machine_of(built)}-linux-gnu-strip" if is_foreign(built) else "strip"
     subprocess.check_call([strip, "-o", binary, built])
     version = printed(binary, "--version").decode().split()[1]
-    packages = [pack(binary, version) for pack in (archive, wheel, deb) if not wanted or pack.__name__ in wanted]
+    licenses = {file.name: file.read_bytes() for file in sorted(ROOT.glob("LICENSE-*"))}
+    licenses.update(notices.collect(machine_of(binary), is_foreign(binary)))
+    formats = [pack for pack in (archive, wheel, deb) if not wanted or pack.__name__ in wanted]
+    packages = [pack(binary, version, licenses) for pack in formats]
     sums = "".join(f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.name}\n" for path in packages)
     binary.with_name(f"splitbrain-{machine_of(binary)}-linux.sha256").write_text(sums)
     for path in [binary, *packages]:

@@ -243,6 +243,19 @@ fn every_dependency_is_documented() {
     );
 }
 
+#[test]
+fn releases_use_the_toolchain_of_the_gate() {
+    let image = format!("rust:{}-", env!("CARGO_PKG_RUST_VERSION"));
+    for file in [
+        ".github/workflows/ci.yml",
+        ".github/workflows/nightly.yml",
+        ".github/workflows/release.yml",
+        "packaging/Dockerfile",
+    ] {
+        assert!(sources::read_repo_file(file).contains(&image), "{file}");
+    }
+}
+
 /// The site's link check covers only `docs/`.
 #[test]
 fn links_of_top_level_pages_resolve() {
