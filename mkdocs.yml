@@ -83,6 +83,7 @@ nav:
       - reference/suites.md
       - reference/campaigns.md
       - reference/findings.md
+      - reference/limitations.md
       - reference/linux.md
       - reference/sandbox.md
       - reference/zoo.md

@@ -19,7 +19,7 @@ sys.dont_write_bytecode = True
 import notices
 
 ROOT = Path(__file__).resolve().parent.parent
-# The files that the README's commands use.
+# The files that the commands in the README and on the first page of the documentation use.
 EXAMPLES = [f"examples/{name}" for name in ("counter.py", "campaign.toml", "register.edn")]
 SUMMARY = "Jepsen-style test harness for distributed systems, with deterministic replay"
 # Keyed by e_machine in the ELF header.
