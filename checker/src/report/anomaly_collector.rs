@@ -144,13 +144,10 @@ impl AnomalyCollector {
     pub fn into_failure(self, name: &str) -> Option<CheckResult> {
         let count = self.count;
         let kept = self.into_vec();
-        let first = kept.first()?;
-        let summary = match count {
-            1 => first.summary.clone(),
-            2 => format!("{} (1 more anomaly)", first.summary),
-            _ => format!("{} ({} more anomalies)", first.summary, count - 1),
-        };
-        Some(CheckResult::invalid(name, summary, kept))
+        let summary = kept.first()?.summary.clone();
+        let mut result = CheckResult::invalid(name, summary, kept);
+        result.more_anomalies = count - 1;
+        Some(result)
     }
 }
 
@@ -194,7 +191,7 @@ mod tests {
         }
         let result = collector.into_failure("odds").expect("there are anomalies");
         assert_eq!(result.verdict(), Verdict::Invalid);
-        assert_eq!(result.summary, "number 0 (49 more anomalies)");
+        assert_eq!(result.full_summary(), "number 0 (49 more anomalies)");
         assert_eq!(result.anomalies.len(), CheckResult::MAX_ANOMALIES);
     }
 
@@ -205,7 +202,7 @@ mod tests {
         collector.push(Anomaly::new(LongFork, "one"));
         assert_eq!(collector.count(), 51);
         let result = collector.into_failure("odds").expect("there are anomalies");
-        assert_eq!(result.summary, "number 0 (50 more anomalies)");
+        assert_eq!(result.full_summary(), "number 0 (50 more anomalies)");
         assert_eq!(result.anomalies.len(), CheckResult::MAX_ANOMALIES);
         assert_eq!(
             result.anomalies.last().map(|anomaly| anomaly.kind),

@@ -68,6 +68,9 @@ pub struct CheckResult {
     pub summary: String,
     /// The anomalies found, most informative first. Only the first few are kept.
     pub anomalies: Vec<Anomaly>,
+    /// The number of anomalies besides the one in the summary, including those that are not kept.
+    #[serde(default)]
+    pub more_anomalies: u64,
     /// The check's share of the run's points, if the scenario gives it one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub score: Option<Score>,
@@ -148,8 +151,7 @@ impl Score {
 }
 
 impl CheckResult {
-    /// The maximum number of anomalies that a result keeps. The summary still counts those that are
-    /// dropped.
+    /// The maximum number of anomalies that a result keeps. It still counts those that are dropped.
     pub const MAX_ANOMALIES: usize = 20;
 
     /// Creates the result of a check that found no violation in `evidence`.
@@ -173,6 +175,7 @@ impl CheckResult {
             is_untested: false,
             summary: summary.into(),
             anomalies: Vec::new(),
+            more_anomalies: 0,
             score: None,
             test_run: None,
             advice: None,
@@ -235,23 +238,29 @@ impl CheckResult {
         self.examined.as_ref()
     }
 
-    /// Returns the summary, followed by any advice.
+    /// Returns the summary, followed by the number of further anomalies and by any advice.
     #[must_use]
-    pub fn summary_with_advice(&self) -> String {
-        match &self.advice {
-            Some(advice) => format!("{} {advice}", self.summary),
-            None => self.summary.clone(),
+    pub fn full_summary(&self) -> String {
+        let mut text = self.summary.clone();
+        match self.more_anomalies {
+            0 => {}
+            1 => text += " (1 more anomaly)",
+            count => text += &format!(" ({count} more anomalies)"),
         }
+        if let Some(advice) = &self.advice {
+            text += &format!(" {advice}");
+        }
+        text
     }
 
-    /// Returns the summary, followed by the evidence of a pass, or else by any advice.
+    /// Returns the summary, followed by the evidence of a pass, or else the full summary.
     #[must_use]
     pub fn details(&self) -> String {
         match &self.examined {
             Some(evidence) if self.verdict == Verdict::Valid => {
                 format!("{} Examined {evidence}.", self.summary)
             }
-            _ => self.summary_with_advice(),
+            _ => self.full_summary(),
         }
     }
 
@@ -270,6 +279,7 @@ impl CheckResult {
         self.verdict = Verdict::Unknown;
         self.summary = summary;
         self.advice = None;
+        self.more_anomalies = 0;
         self.anomalies.clear();
     }
 

@@ -194,7 +194,7 @@ impl VerdictDocument {
     #[must_use]
     pub fn summarize(checks: &[CheckResult]) -> String {
         if let Some(check) = Self::primary_failure(checks) {
-            return check.summary_with_advice();
+            return check.full_summary();
         }
         // The other checks of a larger scenario matter as much as its tests.
         let mut test_runs = checks.iter().filter_map(|check| check.test_run.as_ref());

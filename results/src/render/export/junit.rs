@@ -156,7 +156,7 @@ fn check_case(check: &CheckResult, run: &VerdictDocument) -> TestCase {
     // A violation does not count if the machine may have caused it.
     let status = status(
         check.verdict().min(run.verdict),
-        &check.summary_with_advice(),
+        &check.full_summary(),
         kind,
         &text,
     );

@@ -291,7 +291,7 @@ impl TestReport {
             ..ReportCase::new(
                 &check.name,
                 check.verdict().min(run.verdict),
-                &check.summary_with_advice(),
+                &check.full_summary(),
             )
             .with_evidence(Some(run))
         });

@@ -1,7 +1,6 @@
 //! Turns the decision about the tests of a task into the result of its check.
 
 use checker::Verdict;
-use checker::formatting::pluralize;
 use checker::report::{Anomaly, AnomalyKind, CheckResult, Evidence, Step, TestResult};
 
 use super::decision::{Assignment, Decision, decide};
@@ -46,11 +45,10 @@ impl TaskCheck<'_> {
             Verdict::Unknown => CheckResult::unknown(name, format!("Not tested: {summary}")),
             Verdict::Invalid => {
                 let anomalies = self.anomalies(&decision, summary);
-                let mut summary = anomalies[0].summary.clone();
-                if anomalies.len() > 1 {
-                    summary += &format!(" ({})", pluralize(anomalies.len() - 1, "more failure"));
-                }
-                CheckResult::invalid(name, summary, anomalies)
+                let mut result =
+                    CheckResult::invalid(name, anomalies[0].summary.clone(), anomalies);
+                result.more_anomalies = result.anomalies.len() as u64 - 1;
+                result
             }
         };
         result.test_run = Some(Box::new(run));

@@ -301,7 +301,7 @@ fn observed_indeterminate_add_must_persist() {
         [AnomalyKind::LostAdd, AnomalyKind::LostAdd]
     );
     insta::assert_snapshot!(
-        result.summary,
+        result.full_summary(),
         @"Lost updates: n0's final read (op 9) returned 2, expected at least 3. Acknowledged adds \
           total 2, and op 5 read 2, which proves that indeterminate adds contributed at least 1. \
           (1 more anomaly)"
