@@ -7,10 +7,15 @@
 
 use std::ffi::CStr;
 use std::io;
-use std::os::fd::{AsRawFd, BorrowedFd, FromRawFd, OwnedFd};
+use std::os::fd::{AsRawFd, BorrowedFd, OwnedFd};
 use std::ptr;
 
-use libc::{AT_FDCWD, SIGCHLD, c_int, c_long, c_ulong, pid_t};
+use libc::{SIGCHLD, c_int, c_long, c_ulong, pid_t};
+use rustix::fs::{self, AtFlags, CWD, FileType, Gid, Mode, OFlags, ResolveFlags, Uid};
+use rustix::io::Errno;
+use rustix::mount::{MoveMountFlags, OpenTreeFlags, UnmountFlags};
+use rustix::process::{self, DumpableBehavior, Pid, PidfdFlags};
+use rustix::thread::{self, CapabilitiesSecureBits, CapabilitySet};
 
 const LANDLOCK_CREATE_RULESET_VERSION: c_int = 1;
 const LANDLOCK_RULE_PATH_BENEATH: c_int = 1;
@@ -102,20 +107,18 @@ pub(crate) fn wait_for_exit(pidfd: BorrowedFd<'_>, timeout_s: i64) {
 
 /// Returns the ID of this process.
 pub(crate) fn getpid() -> pid_t {
-    // SAFETY: the call takes no arguments and cannot fail.
-    unsafe { libc::getpid() }
+    process::getpid().as_raw_pid()
 }
 
 /// Returns the effective user and group IDs.
 pub(crate) fn effective_ids() -> (libc::uid_t, libc::gid_t) {
-    // SAFETY: the calls take no arguments and cannot fail.
-    unsafe { (libc::geteuid(), libc::getegid()) }
+    (process::geteuid().as_raw(), process::getegid().as_raw())
 }
 
 /// Opens a descriptor that refers to a process.
 pub(crate) fn pidfd_open(pid: pid_t) -> io::Result<OwnedFd> {
-    // SAFETY: the call takes no pointers, and the new descriptor has no other owner.
-    unsafe { syscall!(SYS_pidfd_open, pid, 0).map(|fd| OwnedFd::from_raw_fd(fd)) }
+    let pid = Pid::from_raw(pid).ok_or(Errno::INVAL)?;
+    Ok(process::pidfd_open(pid, PidfdFlags::empty())?)
 }
 
 /// Sends a signal to a process.
@@ -152,25 +155,19 @@ pub(crate) fn unshare(flags: c_int) -> io::Result<()> {
 
 /// Opens an existing file.
 pub(crate) fn open(path: &CStr, flags: c_int) -> io::Result<OwnedFd> {
-    let flags = flags | libc::O_CLOEXEC;
-    // SAFETY: `path` is a C string, and the new descriptor has no other owner.
-    unsafe {
-        syscall!(SYS_openat, AT_FDCWD, path.as_ptr(), flags, 0).map(|fd| OwnedFd::from_raw_fd(fd))
-    }
+    openat(CWD, path, flags)
 }
 
 /// Opens an existing file in the directory `dir`.
 pub(crate) fn openat(dir: BorrowedFd<'_>, path: &CStr, flags: c_int) -> io::Result<OwnedFd> {
-    let dir = dir.as_raw_fd();
-    let flags = flags | libc::O_CLOEXEC;
-    // SAFETY: `path` is a C string, and the new descriptor has no other owner.
-    unsafe { syscall!(SYS_openat, dir, path.as_ptr(), flags, 0).map(|fd| OwnedFd::from_raw_fd(fd)) }
+    let flags = OFlags::from_bits_retain(flags.cast_unsigned()) | OFlags::CLOEXEC;
+    Ok(fs::openat(dir, path, flags, Mode::empty())?)
 }
 
 /// Makes a single `write` call.
 pub(crate) fn write(fd: BorrowedFd<'_>, bytes: &[u8]) -> io::Result<()> {
-    // SAFETY: the pointer and length describe `bytes`.
-    unsafe { syscall!(SYS_write, fd.as_raw_fd(), bytes.as_ptr(), bytes.len()) }.map(drop)
+    rustix::io::write(fd, bytes)?;
+    Ok(())
 }
 
 /// Closes all descriptors except `kept`, which must be sorted.
@@ -207,21 +204,19 @@ pub(crate) fn set_cloexec_from(first: c_int) {
 
 /// Changes the working directory.
 pub(crate) fn chdir(path: &CStr) -> io::Result<()> {
-    // SAFETY: `path` is a C string.
-    unsafe { syscall!(SYS_chdir, path.as_ptr()) }.map(drop)
+    Ok(process::chdir(path)?)
 }
 
 /// Opens a file with `O_PATH`. Fails with `ELOOP` if any part of `path` is a link.
 pub(crate) fn open_without_links(path: &CStr) -> io::Result<OwnedFd> {
-    let flags = libc::O_PATH | libc::O_CLOEXEC;
-    // The `flags`, `mode` and `resolve` of `struct open_how`.
-    let how = [flags as u64, 0, libc::RESOLVE_NO_SYMLINKS];
-    let size = size_of_val(&how);
-    // SAFETY: `path` is a C string, `how` has this size, and the new descriptor has no other owner.
-    unsafe {
-        syscall!(SYS_openat2, AT_FDCWD, path.as_ptr(), how.as_ptr(), size)
-            .map(|fd| OwnedFd::from_raw_fd(fd))
-    }
+    let flags = OFlags::PATH | OFlags::CLOEXEC;
+    Ok(fs::openat2(
+        CWD,
+        path,
+        flags,
+        Mode::empty(),
+        ResolveFlags::NO_SYMLINKS,
+    )?)
 }
 
 /// Removes a System V object with its control call: `shmctl`, `semctl` or `msgctl`.
@@ -233,20 +228,18 @@ pub(crate) fn remove_ipc_object(control_call: c_long, id: c_int) -> io::Result<(
 
 /// Creates a directory.
 pub(crate) fn mkdir(path: &CStr, mode: libc::mode_t) -> io::Result<()> {
-    // SAFETY: `path` is a C string.
-    unsafe { syscall!(SYS_mkdirat, AT_FDCWD, path.as_ptr(), mode) }.map(drop)
+    Ok(fs::mkdirat(CWD, path, Mode::from_raw_mode(mode))?)
 }
 
 /// Creates a file whose type and permissions are given by `mode`.
 pub(crate) fn mknod(path: &CStr, mode: libc::mode_t) -> io::Result<()> {
-    // SAFETY: `path` is a C string.
-    unsafe { syscall!(SYS_mknodat, AT_FDCWD, path.as_ptr(), mode, 0) }.map(drop)
+    let kind = FileType::from_raw_mode(mode);
+    Ok(fs::mknodat(CWD, path, kind, Mode::from_raw_mode(mode), 0)?)
 }
 
 /// Creates a symbolic link to `target` at `path`.
 pub(crate) fn symlink(target: &CStr, path: &CStr) -> io::Result<()> {
-    // SAFETY: both paths are C strings.
-    unsafe { syscall!(SYS_symlinkat, target.as_ptr(), AT_FDCWD, path.as_ptr()) }.map(drop)
+    Ok(fs::symlinkat(target, CWD, path)?)
 }
 
 /// Mounts a file system or changes a mount, as described in mount(2).
@@ -266,22 +259,15 @@ pub(crate) fn mount(
 
 /// Returns a detached copy of the mounts at and below `file`.
 pub(crate) fn open_tree(file: BorrowedFd<'_>) -> io::Result<OwnedFd> {
-    let lookup = (libc::AT_EMPTY_PATH | libc::AT_RECURSIVE) as u32;
-    let flags = lookup | libc::OPEN_TREE_CLONE | libc::OPEN_TREE_CLOEXEC;
-    // SAFETY: the path is a C string, and the new descriptor has no other owner.
-    unsafe {
-        syscall!(SYS_open_tree, file.as_raw_fd(), c"".as_ptr(), flags)
-            .map(|fd| OwnedFd::from_raw_fd(fd))
-    }
+    let lookup = OpenTreeFlags::AT_EMPTY_PATH | OpenTreeFlags::AT_RECURSIVE;
+    let flags = lookup | OpenTreeFlags::OPEN_TREE_CLONE | OpenTreeFlags::OPEN_TREE_CLOEXEC;
+    Ok(rustix::mount::open_tree(file, c"", flags)?)
 }
 
 /// Attaches the result of [`open_tree`] at `path`.
 pub(crate) fn move_mount(tree: BorrowedFd<'_>, path: &CStr) -> io::Result<()> {
-    let tree = tree.as_raw_fd();
-    let path = path.as_ptr();
-    let flags = libc::MOVE_MOUNT_F_EMPTY_PATH;
-    // SAFETY: both paths are C strings.
-    unsafe { syscall!(SYS_move_mount, tree, c"".as_ptr(), AT_FDCWD, path, flags) }.map(drop)
+    let flags = MoveMountFlags::MOVE_MOUNT_F_EMPTY_PATH;
+    Ok(rustix::mount::move_mount(tree, c"", CWD, path, flags)?)
 }
 
 /// Sets the `MOUNT_ATTR_*` bits in `attributes` on the mount at `path`, which is relative to `dir`.
@@ -300,14 +286,13 @@ pub(crate) fn mount_setattr(
 
 /// Makes `new_root` the root mount, and moves the old root to `put_old`.
 pub(crate) fn pivot_root(new_root: &CStr, put_old: &CStr) -> io::Result<()> {
-    // SAFETY: both paths are C strings.
-    unsafe { syscall!(SYS_pivot_root, new_root.as_ptr(), put_old.as_ptr()) }.map(drop)
+    Ok(process::pivot_root(new_root, put_old)?)
 }
 
 /// Unmounts the topmost mount at `path`.
 pub(crate) fn umount2(path: &CStr, flags: c_int) -> io::Result<()> {
-    // SAFETY: `path` is a C string.
-    unsafe { syscall!(SYS_umount2, path.as_ptr(), flags) }.map(drop)
+    let flags = UnmountFlags::from_bits_retain(flags.cast_unsigned());
+    Ok(rustix::mount::unmount(path, flags)?)
 }
 
 /// Returns the soft and hard limits of an `RLIMIT_*` resource.
@@ -326,20 +311,23 @@ pub(crate) fn setrlimit(resource: i64, limits: [u64; 2]) -> io::Result<()> {
 
 /// Sets the dumpable flag, which controls core dumps and the ownership of files in `/proc`.
 pub(crate) fn set_dumpable(is_dumpable: bool) -> io::Result<()> {
-    // SAFETY: this option takes no pointers.
-    unsafe { syscall!(SYS_prctl, libc::PR_SET_DUMPABLE, is_dumpable) }.map(drop)
+    let behavior = if is_dumpable {
+        DumpableBehavior::Dumpable
+    } else {
+        DumpableBehavior::NotDumpable
+    };
+    Ok(process::set_dumpable_behavior(behavior)?)
 }
 
 /// Prevents `execve` from granting privileges.
 pub(crate) fn set_no_new_privs() -> io::Result<()> {
-    // SAFETY: this option takes no pointers.
-    unsafe { syscall!(SYS_prctl, libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) }.map(drop)
+    Ok(thread::set_no_new_privs(true)?)
 }
 
 /// Removes a capability from the bounding set.
 pub(crate) fn drop_bounding_capability(capability: u32) -> io::Result<()> {
-    // SAFETY: this option takes no pointers.
-    unsafe { syscall!(SYS_prctl, libc::PR_CAPBSET_DROP, capability, 0, 0, 0) }.map(drop)
+    let set = CapabilitySet::from_bits_retain(1 << capability);
+    Ok(thread::remove_capability_from_bounding_set(set)?)
 }
 
 /// The sets of 32 capabilities, as in `struct __user_cap_data_struct`.
@@ -412,22 +400,19 @@ pub(crate) fn landlock_restrict_self(ruleset: BorrowedFd<'_>) -> io::Result<()> 
 
 /// Keeps changes of the user ID, and `access`, from dropping capabilities.
 pub(crate) fn keep_capabilities() -> io::Result<()> {
-    let bits = libc::SECBIT_NO_SETUID_FIXUP;
-    // SAFETY: this option takes no pointers.
-    unsafe { syscall!(SYS_prctl, libc::PR_SET_SECUREBITS, bits) }.map(drop)
+    let bits = CapabilitiesSecureBits::NO_SETUID_FIXUP;
+    Ok(thread::set_capabilities_secure_bits(bits)?)
 }
 
 /// Lets a permitted and inheritable capability survive `execve` for a user other than root.
 pub(crate) fn raise_ambient_capability(capability: u32) -> io::Result<()> {
-    let raise = libc::PR_CAP_AMBIENT_RAISE;
-    // SAFETY: this option takes no pointers.
-    unsafe { syscall!(SYS_prctl, libc::PR_CAP_AMBIENT, raise, capability, 0, 0) }.map(drop)
+    let set = CapabilitySet::from_bits_retain(1 << capability);
+    Ok(thread::configure_capability_in_ambient_set(set, true)?)
 }
 
 /// Leaves all supplementary groups.
 pub(crate) fn clear_groups() -> io::Result<()> {
-    // SAFETY: an empty list is not read.
-    unsafe { syscall!(SYS_setgroups, 0, 0) }.map(drop)
+    Ok(thread::set_thread_groups(&[])?)
 }
 
 /// Sets the user and group IDs of this thread alone. The file system IDs follow `real`, and the
@@ -466,19 +451,9 @@ pub(crate) fn keeping_death_signal(change: impl FnOnce() -> io::Result<()>) -> i
 
 /// Sets the owner and the group of a file, which may be opened with `O_PATH`.
 pub(crate) fn set_owner(file: BorrowedFd<'_>, user: u32, group: u32) -> io::Result<()> {
-    let fd = file.as_raw_fd();
-    // SAFETY: the path is a C string.
-    unsafe {
-        syscall!(
-            SYS_fchownat,
-            fd,
-            c"".as_ptr(),
-            user,
-            group,
-            libc::AT_EMPTY_PATH
-        )
-    }
-    .map(drop)
+    let user = Some(Uid::from_raw(user));
+    let group = Some(Gid::from_raw(group));
+    Ok(fs::chownat(file, c"", user, group, AtFlags::EMPTY_PATH)?)
 }
 
 /// Gives the standard streams that are pipes to the user `id`, who can then open `/dev/stdout`.
