@@ -109,7 +109,7 @@ fn lock_from_outside_is_no_failure_of_the_program() {
     course.write("../public/table", "");
     let table = course.path("../public/table");
     let test = format!(
-        "test --seed 1 --format json --sandbox-read ../public -- flock -sn {} true",
+        "test --seed 1 --format json --sandbox-read ../public -- flock /tmp/own flock -sn {} true",
         table.display()
     );
     assert_eq!(course.splitbrain(&test).json()["verdict"], "valid");

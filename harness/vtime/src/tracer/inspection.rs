@@ -2,6 +2,7 @@
 
 use std::io::{Read, Seek};
 use std::os::unix::net::UnixStream;
+use std::path::PathBuf;
 use std::{fs, io};
 
 use super::World;
@@ -44,13 +45,25 @@ impl World {
     /// Returns whether a process of `node` holds a lock of `flock` or `fcntl`.
     #[must_use]
     pub fn holds_file_lock(&self, node: usize) -> bool {
-        self.pids(node)
-            .iter()
-            .filter_map(|pid| fs::read_dir(format!("/proc/{pid}/fdinfo")).ok())
-            .flat_map(Iterator::flatten)
-            .any(|entry| {
-                fs::read_to_string(entry.path()).is_ok_and(|info| info.contains("\nlock:"))
-            })
+        !self.locked_files(node).is_empty()
+    }
+
+    /// Returns a path in `/proc` for each descriptor through which `node` holds a lock.
+    pub(super) fn locked_files(&self, node: usize) -> Vec<PathBuf> {
+        let mut files = Vec::new();
+        for pid in self.pids(node) {
+            let process = PathBuf::from(format!("/proc/{pid}"));
+            for entry in fs::read_dir(process.join("fdinfo"))
+                .into_iter()
+                .flatten()
+                .flatten()
+            {
+                if fs::read_to_string(entry.path()).is_ok_and(|info| info.contains("\nlock:")) {
+                    files.push(process.join("fd").join(entry.file_name()));
+                }
+            }
+        }
+        files
     }
 
     /// Returns whether the user has left a debugger.

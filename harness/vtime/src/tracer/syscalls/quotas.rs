@@ -3,6 +3,9 @@
 //! Other programs of that user count too, also in other namespaces. Such a failure therefore says
 //! nothing about the caller.
 
+use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
+
 use super::{Syscall, SyscallAction, fail_with};
 use crate::failure::HostFault;
 use crate::tracer::World;
@@ -37,13 +40,23 @@ pub(super) fn execute(
     SyscallAction::Return(result)
 }
 
-/// Records a failure of the machine if `flock` has found a file locked although no node holds a
-/// lock. Runs can share only the files that they cannot write to.
+/// Records a failure of the machine if `flock` has found a file locked although no node has
+/// locked it. Runs can share only the files that they cannot write to.
 pub(super) fn on_busy_lock(world: &mut World, call: &Syscall) {
     let get_flags = [call.args[0], libc::F_GETFL as u64, 0, 0, 0, 0];
     let flags = world.inject(call.thread, libc::SYS_fcntl, get_flags);
     let is_read_only = flags.is_some_and(|flags| flags as i32 & libc::O_ACCMODE == libc::O_RDONLY);
-    if is_read_only && !(0..world.nodes.len()).any(|node| world.holds_file_lock(node)) {
+    if !is_read_only {
+        return;
+    }
+
+    let identify = |path: PathBuf| path.metadata().ok().map(|file| (file.dev(), file.ino()));
+    let tid = world.thread(call.thread).tid;
+    let Some(wanted) = identify(format!("/proc/{tid}/fd/{}", call.int_arg(0)).into()) else {
+        return;
+    };
+    let mut locked = (0..world.nodes.len()).flat_map(|node| world.locked_files(node));
+    if !locked.any(|path| identify(path) == Some(wanted)) {
         world.failures.record(HostFault::ForeignLock);
     }
 }
