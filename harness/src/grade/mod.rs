@@ -140,11 +140,7 @@ impl GradeRequest {
 
     /// Returns whether students may not see `item`, or an item of the suite that it nests.
     fn hides_any_of(&self, item: &Item) -> bool {
-        let is_hidden = item
-            .visibility
-            .as_ref()
-            .is_some_and(|value| value != "visible");
-        is_hidden
+        item.is_hidden()
             || self.sub_suites.get(&item.id).is_some_and(|nested| {
                 nested
                     .suite

@@ -87,6 +87,14 @@ pub struct Item {
 }
 
 impl Item {
+    /// Returns whether students may not see this item, at least for now.
+    #[must_use]
+    pub fn is_hidden(&self) -> bool {
+        self.visibility
+            .as_ref()
+            .is_some_and(|value| value != "visible")
+    }
+
     /// Returns the names that the item's program may have: the ID, and then its part before any
     /// hyphen, so that `6b-partition` can run the program of `6b`.
     #[must_use]

@@ -7,7 +7,7 @@ use results::quote::escape_and_truncate_middle;
 use workloads::Workload;
 use workloads::suite::{Item, PathMatch, Suite};
 
-use super::{Finder, MAX_PROBED, Search, similar_workloads};
+use super::{Finder, MAX_PROBED, Search, probe_key, similar_workloads};
 use crate::grade::probe::{ProbeResult, keywords};
 use crate::prepare::{Bundle, PrepareError, PrepareErrorKind, decode_name};
 
@@ -67,8 +67,7 @@ impl Finder<'_> {
         let words = keywords(search.workload);
         let similar = similar_workloads(search.workload);
         for path in paths {
-            let probe_of =
-                |workload: &Workload| self.probed.get(&(path.clone(), workload.name.clone()));
+            let probe_of = |workload: &Workload| self.probed.get(&probe_key(path, workload));
             let Some(outcome) = probe_of(search.workload) else {
                 continue;
             };

@@ -44,7 +44,7 @@ pub(crate) struct Finder<'a> {
     candidates: Candidates,
     /// The builds, by entry point.
     built: BTreeMap<PathBuf, Result<Program, PrepareError>>,
-    /// The probes, by entry point and workload.
+    /// The probes, by [`probe_key`].
     probed: BTreeMap<(PathBuf, String), ProbeOutcome>,
     /// The real time that probes and their builds have taken.
     probe_time: Duration,
@@ -327,7 +327,7 @@ impl<'a> Finder<'a> {
         workload: &Workload,
         prober: Prober,
     ) -> Result<ProbeOutcome, PrepareError> {
-        let key = (path.to_owned(), workload.name.clone());
+        let key = probe_key(path, workload);
         if let Some(known) = self.probed.get(&key) {
             return Ok(known.clone());
         }
@@ -401,6 +401,11 @@ impl<'a> Finder<'a> {
     }
 }
 
+/// Identifies a probe. The name of the workload is not enough, because a hidden one may share it.
+fn probe_key(path: &Path, workload: &Workload) -> (PathBuf, String) {
+    (path.to_owned(), workload.text.clone())
+}
+
 /// Returns those of `paths` that have this `relation` to `workload`.
 fn filter_paths<'a>(
     paths: impl Iterator<Item = &'a Path>,
@@ -416,21 +421,22 @@ fn filter_paths<'a>(
 
 /// Returns the error for a key of `patterns` that names no item, workload or suite.
 fn describe_unknown_key(patterns: &BTreeMap<String, String>, suite: &Suite) -> Option<String> {
-    let known_keys = program_keys(suite);
+    let known_keys = program_keys(suite, |_| true);
     let key = patterns
         .keys()
         .find(|key| !known_keys.contains(&key.as_str()))?;
-    Some(unknown_name_message("item", key, known_keys.into_iter()))
+    let visible_keys = program_keys(suite, |item| !item.is_hidden());
+    Some(unknown_name_message("item", key, visible_keys.into_iter()))
 }
 
 /// Returns the keys under which a project's own file may name a program.
-fn program_keys(suite: &Suite) -> Vec<&str> {
+fn program_keys(suite: &Suite, includes: fn(&Item) -> bool) -> Vec<&str> {
     let mut keys: Vec<&str> = Vec::new();
     for name in workload_names() {
         keys.push(name);
     }
     keys.extend(BUILT_IN.iter().map(|built_in| built_in.name));
-    for item in &suite.items {
+    for item in suite.items.iter().filter(|item| includes(item)) {
         keys.extend([&item.id, suite.workload_name(item), &suite.name]);
     }
     keys.extend(suite.challenges.ids());
@@ -480,4 +486,27 @@ fn select_stage<'a>(
 ) -> Vec<&'a Path> {
     let paths: Vec<&Path> = paths.into_iter().map(PathBuf::as_path).collect();
     suite.challenges.select_stage(&item.id, &paths)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hint_for_an_unknown_key_names_no_hidden_item() {
+        let mut suite = workloads::suite::built_in("counter")
+            .unwrap()
+            .parse()
+            .unwrap();
+        let patterns = BTreeMap::from([("basic-ad".to_owned(), "node.py".to_owned())]);
+        let names_item = |suite: &Suite| {
+            let message = describe_unknown_key(&patterns, suite).unwrap();
+            message.contains("basic-add")
+        };
+        assert!(names_item(&suite));
+
+        suite.items[0].visibility = Some("hidden".to_owned());
+
+        assert!(!names_item(&suite));
+    }
 }
