@@ -159,7 +159,8 @@ func main() { syscall.Exec("/usr/bin/python3", []string{"python3", "-c", lib.Cod
     course.write("class/without-manifest/main.go", main);
 
     // This link stays inside the submission for the grader, but leads to the cache for the build.
-    let victim = "home/.cache/splitbrain/go-mod/cache/download/example.com/lib/@v/v1.0.1.mod";
+    let victim =
+        "home/.cache/splitbrain/submitted-go-mod/cache/download/example.com/lib/@v/v1.0.1.mod";
     let deep = "graded/submissions/eve/programs/d/d/d/d/d";
     course.write("class/eve/main.go", "package main\nfunc main() {}\n");
     course.write(&format!("class/eve/{victim}"), "");

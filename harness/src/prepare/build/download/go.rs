@@ -18,13 +18,14 @@ use super::go_module::{GoModule, required_versions};
 use super::{Download, Manifests, PendingBuild};
 use crate::program::cache::{self, guarded_cache_dir};
 use crate::program::environment::env_var;
-use crate::program::sandbox_policy::{cache_dir, host_user};
+use crate::program::sandbox_policy::{Trust, cache_dir, host_user};
 use crate::program::{Grant, Settings, find_in_path, go_module_cache};
 
 const SCRIPT: &str = include_str!("scripts/go.sh");
-const BUILD_CACHE: &str = "go-packages";
-/// The module cache for submissions, and for a user who has none.
-const MODULE_CACHE: &str = "go-mod";
+/// The names of the build cache and the module cache. The second is for a user who has none.
+const OWN_CACHES: [&str; 2] = ["go-packages", "go-mod"];
+/// Like [`OWN_CACHES`]. Submissions must not find the teacher's private modules, even compiled.
+const SUBMITTED_CACHES: [&str; 2] = ["submitted-go-packages", "submitted-go-mod"];
 /// The directory in the build cache with a file for each import that has been provided. It holds
 /// the `go.mod` that the download has resolved, so no build may read it.
 const MARKERS_DIR: &str = "provided";
@@ -49,7 +50,7 @@ impl GoCaches {
     pub(super) fn shared(settings: &Settings) -> Option<Self> {
         // A worker cannot write next to the caches, so its parent guards them.
         if settings.worker.is_none() && settings.host_user().is_none() {
-            guarded_cache_dir(&[BUILD_CACHE, MODULE_CACHE])?;
+            guarded_cache_dir(&cache_names(settings))?;
         }
         Self::open(settings)
     }
@@ -57,15 +58,15 @@ impl GoCaches {
     /// Like [`Self::shared`], in the parent of the worker that has these `settings`.
     pub(crate) fn for_worker(settings: &Settings) -> Option<Self> {
         if settings.host_user().is_none() {
-            guarded_cache_dir(&[BUILD_CACHE, MODULE_CACHE])?;
+            guarded_cache_dir(&cache_names(settings))?;
         }
         Self::open(settings)
     }
 
-    /// Deletes the caches that Splitbrain owns, which a submission's modules may have filled. No
+    /// Deletes the caches of submissions, whose modules may have filled the disk. No
     /// worker of this process may be running.
     pub(crate) fn clear(settings: &Settings) {
-        for name in [BUILD_CACHE, MODULE_CACHE] {
+        for name in SUBMITTED_CACHES {
             if host_user::is_used(settings) {
                 // Files that cannot be deleted only waste space.
                 let _ = remove_tree(&Path::new(host_user::TOP_DIR).join(name));
@@ -77,25 +78,26 @@ impl GoCaches {
     }
 
     fn open(settings: &Settings) -> Option<Self> {
+        let names = cache_names(settings);
+        let [build, modules] = names;
         if settings.host_user().is_some() {
-            let markers = host_user::create_open_dir(BUILD_CACHE)
-                .ok()?
-                .join(MARKERS_DIR);
+            let markers = host_user::create_open_dir(build).ok()?.join(MARKERS_DIR);
             let mut builder = fs::DirBuilder::new();
             builder.recursive(true).mode(0o700).create(markers).ok()?;
             return Some(Self {
-                build: host_user::create_open_dir(BUILD_CACHE).ok()?,
-                modules: host_user::create_open_dir(MODULE_CACHE).ok()?,
+                build: host_user::create_open_dir(build).ok()?,
+                modules: host_user::create_open_dir(modules).ok()?,
             });
         }
         let own_modules = go_module_cache(settings).filter(|dir| lookup::exists(dir));
-        Self::create(&cache_dir()?, own_modules).ok()
+        Self::create(&cache_dir()?, names, own_modules).ok()
     }
 
-    fn create(dir: &Path, modules: Option<PathBuf>) -> io::Result<Self> {
+    fn create(dir: &Path, names: [&str; 2], own_modules: Option<PathBuf>) -> io::Result<Self> {
+        let [build, modules] = names;
         let caches = Self {
-            build: dir.join(BUILD_CACHE),
-            modules: modules.unwrap_or_else(|| dir.join(MODULE_CACHE)),
+            build: dir.join(build),
+            modules: own_modules.unwrap_or_else(|| dir.join(modules)),
         };
         fs::create_dir_all(caches.build.join(MARKERS_DIR))?;
         fs::create_dir_all(&caches.modules)?;
@@ -165,7 +167,7 @@ impl PendingBuild<'_> {
     pub(super) async fn provide_go(&mut self, manifests: &Manifests, dir: &Path) -> io::Result<()> {
         let caches = match GoCaches::shared(self.settings) {
             Some(caches) => caches,
-            None => GoCaches::create(self.downloads_dir, None)?,
+            None => GoCaches::create(self.downloads_dir, OWN_CACHES, None)?,
         };
         let module = GoModule::containing(manifests, dir);
         let resolved = self.fill_caches(&caches, &module).await?;
@@ -259,6 +261,14 @@ impl PendingBuild<'_> {
             }
         }
         Ok(resolved)
+    }
+}
+
+fn cache_names(settings: &Settings) -> [&'static str; 2] {
+    if settings.trust() == Trust::Submission {
+        SUBMITTED_CACHES
+    } else {
+        OWN_CACHES
     }
 }
 
