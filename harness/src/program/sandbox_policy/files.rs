@@ -74,6 +74,8 @@ fn add_python_parts(view: &mut View, prefix: &Path, settings: &Settings) {
     }
 
     let mut course_paths = settings.sources.read_files();
+    // A replay loads no suite, but its plan names the course.
+    course_paths.extend_from_slice(&settings.private_paths);
     course_paths.push(".".into());
     for path in python::editable_paths(prefix) {
         let mut project = real_path(&path);
@@ -151,14 +153,14 @@ fn add_linked_tools(view: &mut View, settings: &Settings) {
 pub(super) fn add_program(view: &mut View, program: &Program, settings: &Settings) {
     let grants = program.all_grants();
     if let Some(folder) = &program.folder {
-        add_folder(view, folder);
+        add_folder(view, folder, settings);
     }
 
     for grant in &grants {
         match grant {
             Grant::Read(dir) | Grant::Original(dir) => {
                 view.set_access(Access::Read, [dir]);
-                add_node_packages(view, dir);
+                add_node_packages(view, dir, settings);
             }
             Grant::Write(dir) => view.set_access(Access::Write, [dir]),
             Grant::Named(_) | Grant::Code(_) | Grant::Hidden(_) => {}
@@ -173,9 +175,9 @@ pub(super) fn add_program(view: &mut View, program: &Program, settings: &Setting
             continue;
         };
         if let Some(dir) = own_dirs.iter().find(|dir| path.starts_with(dir)) {
-            add_folder(view, submission_root(dir).unwrap_or(dir));
+            add_folder(view, submission_root(dir).unwrap_or(dir), settings);
         } else if let Some(root) = submission_root(path) {
-            add_folder(view, root);
+            add_folder(view, root, settings);
         } else if is_teachers_file(grant, settings) {
             view.set_access(Access::Read, [path]);
             add_interpreter(view, path);
@@ -208,11 +210,11 @@ fn is_teachers_file(grant: &Grant, settings: &Settings) -> bool {
 
 /// Exposes a path that the user named, with the files next to it.
 fn add_named_path(view: &mut View, path: &Path, settings: &Settings) {
-    add_folder(view, path);
+    add_folder(view, path, settings);
     if let Some(real) = lookup::canonicalize(path)
         && real != path
     {
-        add_folder(view, &real);
+        add_folder(view, &real, settings);
     }
     add_interpreter(view, path);
 
@@ -220,7 +222,7 @@ fn add_named_path(view: &mut View, path: &Path, settings: &Settings) {
     if !settings.trust().is_graded()
         && let Some(root) = path.parent().and_then(installation_root)
     {
-        add_folder(view, root);
+        add_folder(view, root, settings);
         add_python_parts(view, root, settings);
     }
 
@@ -240,7 +242,7 @@ pub(crate) fn is_in_search_path(file: &Path, settings: &Settings) -> bool {
 
 /// Exposes a directory or the parent of a file, and the Node.js packages in its ancestors. If the
 /// parent is a shared directory, only files with the same extension are exposed.
-fn add_folder(view: &mut View, path: &Path) {
+fn add_folder(view: &mut View, path: &Path, settings: &Settings) {
     let folder = if lookup::is_file(path) {
         path.parent().unwrap_or(path)
     } else if lookup::is_dir(path) && !is_shared(path) {
@@ -259,14 +261,20 @@ fn add_folder(view: &mut View, path: &Path) {
             .filter(|file| file.extension() == Some(extension) && !lookup::is_symlink(file));
         view.set_access(Access::Read, modules);
     }
-    add_node_packages(view, folder);
+    add_node_packages(view, folder, settings);
 }
 
 /// Exposes the packages that Node.js finds from `folder`. Those in a directory that is readable
 /// anyway get no entry, which would keep them read-only if that directory becomes writable.
-pub(super) fn add_node_packages(view: &mut View, folder: &Path) {
+pub(super) fn add_node_packages(view: &mut View, folder: &Path, settings: &Settings) {
+    // A manifest above a submission is the teacher's.
+    let names: &[&str] = if settings.trust() == Trust::Submission {
+        &["node_modules"]
+    } else {
+        &["node_modules", "package.json"]
+    };
     for dir in folder.ancestors() {
-        for name in ["node_modules", "package.json"] {
+        for name in names {
             let path = dir.join(name);
             let real = lookup::canonicalize(&path);
             let is_missing = real.is_some_and(|real| view.access(&real) != Access::Read);

@@ -58,7 +58,7 @@ impl WorkerAccess {
             view.expose_without_following(path);
         }
         for path in self.readable.iter().chain(&self.writable) {
-            add_node_packages(&mut view, &std::path::absolute(path)?);
+            add_node_packages(&mut view, &std::path::absolute(path)?, settings);
         }
         view.set_access(Access::Read, &settings.flags.sandbox_read);
 
