@@ -1,8 +1,5 @@
 //! Separates submissions from the course and from each other, where their sandbox does not.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
-
 use workloads::suite::ItemKind;
 
 use super::GradeTask;
@@ -11,7 +8,6 @@ use crate::error::FatalError;
 use crate::grade::GradeRequest;
 use crate::os::deadline;
 use crate::prepare::{PrepareError, PrepareErrorKind};
-use crate::program::Program;
 use crate::program::sandbox_policy::{
     Trust, WorkerAccess, file_modes, has_consent, refuse_host_network,
 };
@@ -32,7 +28,6 @@ pub(super) fn isolate_submissions<S, P>(
     }
     let item_files = tasks.iter().flat_map(|task| &task.access.item_files);
     file_modes::refuse_open_files(item_files, &settings)?;
-    file_modes::refuse_open_files(find_overridden_files(tasks).iter(), &settings)?;
 
     let store = WorkerAccess {
         hidden: vec![DEFAULT_STORE_DIR.into()],
@@ -66,20 +61,6 @@ pub(super) fn isolate_submissions<S, P>(
         .retain(|path| path.to_str().is_some());
     executor.settings.private_paths = settings.private_paths;
     Ok(())
-}
-
-/// Returns the teacher's files that only some submissions use, because their overrides name them.
-fn find_overridden_files<S, P>(tasks: &[GradeTask<S, P>]) -> Vec<PathBuf> {
-    let mut user_counts: BTreeMap<PathBuf, usize> = BTreeMap::new();
-    for task in tasks {
-        let grants = task.access.programs.iter().flat_map(Program::all_grants);
-        let paths: BTreeSet<PathBuf> = grants.map(|grant| grant.path().to_owned()).collect();
-        for path in paths {
-            *user_counts.entry(path).or_default() += 1;
-        }
-    }
-    user_counts.retain(|_, count| *count < tasks.len());
-    user_counts.into_keys().collect()
 }
 
 /// Waits until an earlier submission's connections have released the ports that `request` needs.

@@ -41,6 +41,7 @@ pub(crate) fn find_private_paths(workers: &[&WorkerAccess], settings: &Settings)
     }
     let suite_files = settings.sources.read_files();
     private.extend_from_slice(&suite_files);
+    private.extend(settings.sources.models().iter().map(PathBuf::from));
 
     let mut view = base_view(settings).clone();
     view.set_access(Access::Hidden, &private);
@@ -50,7 +51,8 @@ pub(crate) fn find_private_paths(workers: &[&WorkerAccess], settings: &Settings)
     view.set_access(Access::Read, &settings.flags.sandbox_read);
 
     // A solution is usually next to its suite, or in the same repository.
-    for file in suite_files.iter().map(|file| real_path(file)) {
+    let named_files = suite_files.iter().flat_map(std::path::absolute);
+    for file in named_files.flat_map(|file| [real_path(&file), resolve_parent(&file)]) {
         private.extend(file.parent().map(Path::to_owned));
         for checkout in file
             .ancestors()
@@ -75,6 +77,14 @@ pub(crate) fn find_private_paths(workers: &[&WorkerAccess], settings: &Settings)
     paths
 }
 
+/// Resolves the links in an absolute path, except for its last part.
+fn resolve_parent(file: &Path) -> PathBuf {
+    match (file.parent(), file.file_name()) {
+        (Some(dir), Some(name)) => real_path(dir).join(name),
+        _ => file.to_owned(),
+    }
+}
+
 /// Returns the places with the history of a Git checkout. Those of a worktree or of a shared clone
 /// are outside of it. See gitrepository-layout(5).
 fn find_repositories(checkout: &Path) -> Vec<PathBuf> {
@@ -87,12 +97,21 @@ fn find_repositories(checkout: &Path) -> Vec<PathBuf> {
         None => checkout.join(".git"),
     };
     let common_dir = own_dir.join(read(own_dir.join("commondir")).trim_end());
-    let objects = common_dir.join("objects");
 
-    let mut dirs = vec![real_path(&common_dir)];
-    for alternate in read(objects.join("info/alternates")).lines() {
-        dirs.push(real_path(&objects.join(alternate).join("..")));
+    // Alternates can have alternates, and can form a cycle.
+    let mut dirs = Vec::new();
+    let mut pending = vec![real_path(&common_dir)];
+    while let Some(dir) = pending.pop() {
+        if dirs.contains(&dir) {
+            continue;
+        }
+        let objects = dir.join("objects");
+        for alternate in read(objects.join("info/alternates")).lines() {
+            pending.push(real_path(&objects.join(alternate).join("..")));
+        }
+        dirs.push(dir);
     }
+
     // The main checkout has the same files.
     for dir in &mut dirs {
         if dir.ends_with(".git") {
@@ -293,4 +312,28 @@ pub(crate) fn check_access(path: &Path, settings: &Settings) -> Result<(), Start
         closed.display()
     );
     Err(StartError::HostSetup { reason })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn history_includes_a_chain_of_alternates() {
+        let dir = tempfile::tempdir().unwrap();
+        let top = real_path(dir.path());
+        for (clone, origin) in [("a", "b"), ("b", "c"), ("c", "a")] {
+            let info = top.join(clone).join(".git/objects/info");
+            fs::create_dir_all(&info).unwrap();
+            fs::write(
+                info.join("alternates"),
+                format!("../../../{origin}/.git/objects\n"),
+            )
+            .unwrap();
+        }
+
+        let repositories = find_repositories(&top.join("a"));
+
+        assert_eq!(repositories, ["a", "b", "c"].map(|name| top.join(name)));
+    }
 }
