@@ -1,14 +1,14 @@
 //! Finds the program of one item in a project: by a pattern, by its name, or else by probing.
 
 mod doubt;
+mod keys;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use workloads::options::unknown_name_message;
-use workloads::suite::{BUILT_IN, Item, ItemKind, PathMatch, Suite};
-use workloads::{Workload, built_in_workloads, resolve_workload, workload_names};
+use workloads::suite::{Item, ItemKind, PathMatch, Suite};
+use workloads::{Workload, built_in_workloads, resolve_workload};
 
 use super::probe::{ProbeOutcome, ProbeResult, Prober, keywords, subcommands};
 use crate::prepare::build::wall_limit_of_command;
@@ -17,6 +17,7 @@ use crate::prepare::{
 };
 use crate::program::{Program, fill_placeholders, has_placeholder};
 use doubt::{Doubt, is_unassigned};
+use keys::describe_unknown_key;
 
 /// Maximum number of programs with equally good names that are built and probed for one workload.
 const MAX_PROBED: usize = 30;
@@ -419,30 +420,6 @@ fn filter_paths<'a>(
         .collect()
 }
 
-/// Returns the error for a key of `patterns` that names no item, workload or suite.
-fn describe_unknown_key(patterns: &BTreeMap<String, String>, suite: &Suite) -> Option<String> {
-    let known_keys = program_keys(suite, |_| true);
-    let key = patterns
-        .keys()
-        .find(|key| !known_keys.contains(&key.as_str()))?;
-    let visible_keys = program_keys(suite, |item| !item.is_hidden());
-    Some(unknown_name_message("item", key, visible_keys.into_iter()))
-}
-
-/// Returns the keys under which a project's own file may name a program.
-fn program_keys(suite: &Suite, includes: fn(&Item) -> bool) -> Vec<&str> {
-    let mut keys: Vec<&str> = Vec::new();
-    for name in workload_names() {
-        keys.push(name);
-    }
-    keys.extend(BUILT_IN.iter().map(|built_in| built_in.name));
-    for item in suite.items.iter().filter(|item| includes(item)) {
-        keys.extend([&item.id, suite.workload_name(item), &suite.name]);
-    }
-    keys.extend(suite.challenges.ids());
-    keys
-}
-
 /// Returns whether a program is an attempt at a workload, given whether its sources mention the
 /// workload's requests and whether it is the only program.
 ///
@@ -486,27 +463,4 @@ fn select_stage<'a>(
 ) -> Vec<&'a Path> {
     let paths: Vec<&Path> = paths.into_iter().map(PathBuf::as_path).collect();
     suite.challenges.select_stage(&item.id, &paths)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn hint_for_an_unknown_key_names_no_hidden_item() {
-        let mut suite = workloads::suite::built_in("counter")
-            .unwrap()
-            .parse()
-            .unwrap();
-        let patterns = BTreeMap::from([("basic-ad".to_owned(), "node.py".to_owned())]);
-        let names_item = |suite: &Suite| {
-            let message = describe_unknown_key(&patterns, suite).unwrap();
-            message.contains("basic-add")
-        };
-        assert!(names_item(&suite));
-
-        suite.items[0].visibility = Some("hidden".to_owned());
-
-        assert!(!names_item(&suite));
-    }
 }
