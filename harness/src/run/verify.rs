@@ -226,4 +226,20 @@ mod tests {
             @"A second run produced an identical journal (1,234 lines) and output."
         );
     }
+
+    #[test]
+    fn failure_of_the_machine_in_the_second_run_excuses_no_violation() {
+        let [failed, passed, mut second] = [Verdict::Invalid, Verdict::Valid, Verdict::Unknown]
+            .map(|verdict| VerdictDocument {
+                verdict,
+                ..VerdictDocument::default()
+            });
+        let reason = Some(StopReason::HostFailure("the disk is full".to_owned()));
+        second.circumstances.stop_reason.clone_from(&reason);
+
+        let reason_of = |first| adopt_stop_reason(first, &second).circumstances.stop_reason;
+
+        assert_eq!(reason_of(failed), None);
+        assert_eq!(reason_of(passed), reason);
+    }
 }

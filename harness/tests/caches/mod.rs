@@ -189,3 +189,25 @@ fn edited_submission_keeps_the_other_grades() {
 
     assert!(output.contains("1 grade unchanged, 1 to do"), "{output}");
 }
+
+/// In the home directory, the sandbox shows a program only the files with its own extension.
+#[test]
+fn program_in_the_home_directory_depends_on_its_modules() {
+    let env = require!(TestEnv::new());
+    env.write("home/node.sh", "#!/bin/sh\nexec splitbrain node echo");
+    env.write(
+        "c.toml",
+        "campaign = { name = 'c', seeds = 1, vary = false }
+        program = [{ name = 'p', bin = 'home/node.sh' }]
+        run = [{ workload = 'echo', node_count = 1, time_limit = 0.5 }]",
+    );
+    let hash_after = |edit: &str| {
+        let campaign = "HOME=$PWD/home splitbrain campaign c.toml --seed 1 --format json";
+        env.assert_exits(&format!("{edit}; {campaign}"), 0).json()["plan_hash"].clone()
+    };
+
+    let original = hash_after("chmod +x home/node.sh");
+
+    assert_eq!(hash_after("echo 1 > home/notes.txt"), original);
+    assert_ne!(hash_after("echo 1 > home/library.sh"), original);
+}

@@ -97,3 +97,44 @@ fn every_command_has_a_case() {
 
     assert_eq!(commands, tested);
 }
+
+#[test]
+fn every_list_has_its_entries() {
+    for (kind, entry) in [
+        ("suites", "counter ... (100 points)"),
+        ("scenarios", "redis-sentinel"),
+        ("nodes", "g-counter"),
+        ("bugs", "local-only"),
+        ("errors", "key-does-not-exist"),
+    ] {
+        assert_case("", &format!("list {kind}"), 0, entry);
+    }
+}
+
+#[test]
+fn check_reads_a_named_pipe() {
+    let args = "check pipe --model register & cat $ROOT/examples/register.edn > pipe; wait $!";
+    assert_case("mkfifo pipe", args, 1, "FAIL: Stale read");
+}
+
+#[test]
+fn grade_suggests_the_flag_for_a_program() {
+    let program = "echo 'import sys' > node.py";
+    assert_case(
+        program,
+        "grade counter node.py",
+        2,
+        "grade counter --bin node.py",
+    );
+    assert_case(program, "grade node.py", 2, "grade SUITE --bin node.py");
+}
+
+#[test]
+fn explain_has_the_rules_of_a_suite() {
+    assert_case(
+        "",
+        "explain counter",
+        0,
+        "Requirements ... Rules of the suite counter",
+    );
+}

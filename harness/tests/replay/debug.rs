@@ -177,6 +177,12 @@ fn other_points_tools_and_mistakes() {
             0,
             "Stacks of n0\nfaulty.py:25",
         ),
+        // A response stands for the request that caused it.
+        (
+            "{} --message 1 --with stacks",
+            0,
+            "as message 0 from c0 reaches n0",
+        ),
         (
             "echo cat state | SHELL=sh {} --op 1 --with shell",
             0,

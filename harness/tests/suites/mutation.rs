@@ -4,7 +4,7 @@
 
 use serde_json::{Value, json};
 use support::test_env::TestEnv;
-use support::{require, sample};
+use support::{CommandExt, require, sample};
 
 /// Runs `check-suite`, asserts its exit code, and returns a map from variant name to outcome.
 #[track_caller]
@@ -169,4 +169,23 @@ fn invalid_variant_table_is_config_error() {
         let output = env.run_shell("splitbrain check-suite ./suite.toml");
         assert_eq!(output.exit_code, Some(78), "{table}");
     }
+}
+
+#[test]
+fn bugs_of_the_workload_are_the_default_broken_programs() {
+    let env = require!(TestEnv::new());
+    write_suite(&env, "echo", "node_count = 1");
+
+    let line = "splitbrain check-suite --fail-fast --seeds 1 --format json ./suite.toml";
+    let document = env.command(line).capture().json();
+
+    let variants = document["variants"].as_array().expect("variants");
+    let bug = variants
+        .iter()
+        .find(|variant| variant["name"] == "skips-every-tenth");
+    assert_eq!(
+        bug.map(|bug| &bug["outcome"]),
+        Some(&json!("caught")),
+        "{document}"
+    );
 }

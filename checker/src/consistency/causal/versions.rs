@@ -7,8 +7,8 @@ use super::walk::Visit;
 use crate::consistency::dependency_graph::{DependencyGraph, INITIAL, counts_to_starts};
 
 /// If more chains than this wrote a key, `collect_newest` examines only the writes that are newer
-/// than the session's last access to the key.
-const MAX_CHAINS_FOR_FULL_SCAN: usize = 64;
+/// than the session's last access to the key. Small test histories must reach both ways.
+const MAX_CHAINS_FOR_FULL_SCAN: usize = if cfg!(test) { 2 } else { 64 };
 
 /// An index of all writes, grouped by key and then by chain (a session, or a single indeterminate
 /// write).

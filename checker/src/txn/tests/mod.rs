@@ -2,6 +2,7 @@
 //! ones.
 
 mod ambiguous;
+mod limits;
 mod oracle;
 mod scans;
 mod store;

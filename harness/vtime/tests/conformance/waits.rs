@@ -109,3 +109,8 @@ fn posix_edge_cases_conform() {
 fn blocks_on_locks_semaphores_and_queues() {
     assert_conforms("attempts");
 }
+
+#[test]
+fn rare_calls_conform() {
+    assert_conforms("rare");
+}

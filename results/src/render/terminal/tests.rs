@@ -48,6 +48,11 @@ fn suite_report() {
 }
 
 #[test]
+fn full_suite_report() {
+    insta::assert_snapshot!(full_grade_report(&fixtures::grade(), PLAIN));
+}
+
+#[test]
 fn suite_report_in_colour() {
     insta::assert_snapshot!(escape_for_terminal(&grade_report(
         &fixtures::grade(),
