@@ -27,10 +27,15 @@ pub fn class_page(class: &ClassDocument, links: &LinkBase) -> String {
     let rows = render_rows(&scores, links);
     let mistakes = mistakes(class, usize::MAX);
     let (common, rare) = mistakes.split_at(mistakes.len().min(MAX_UNFOLDED_MISTAKES));
+    let about = [
+        class.suite.clone(),
+        pluralize(class.submissions.len(), "submission"),
+        pluralize(max_points(class), "point"),
+    ];
 
     let body = html! {
         div.text.broad {
-            (about_line(&[class.suite.clone(), pluralize(class.submissions.len(), "submission")]))
+            (about_line(&about))
             h1 { (class.summary()) }
             div.with-aside {
                 section {
@@ -58,6 +63,11 @@ pub fn class_page(class: &ClassDocument, links: &LinkBase) -> String {
     page(&format!("{}: class results", class.suite), &body)
 }
 
+fn max_points(class: &ClassDocument) -> u32 {
+    let first = class.submissions.first();
+    first.map_or(0, |submission| submission.grade.max_points)
+}
+
 fn histogram(class: &ClassDocument) -> Markup {
     let mut bars = Vec::new();
     for range in 0..=HISTOGRAM_RANGES {
@@ -68,10 +78,7 @@ fn histogram(class: &ClassDocument) -> Markup {
         });
     }
 
-    let max_points = class
-        .submissions
-        .first()
-        .map_or(0, |submission| submission.grade.max_points);
+    let max_points = max_points(class);
     for score in class.scores() {
         let range = HISTOGRAM_RANGES * u64::from(score) / u64::from(max_points.max(1));
         let bar = &mut bars[range.min(HISTOGRAM_RANGES) as usize];

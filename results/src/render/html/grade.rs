@@ -76,9 +76,9 @@ impl GradePage<'_> {
                 @if let Some(notice) = notice { p.notice { (notice) } }
                 @for error in grade.uncaught_warnings() { (uncaught_notice(error)) }
                 (self.item_table(&causes))
+                @for (number, cause) in (1..).zip(&causes) { (self.cause_section(number, cause)) }
                 (rules_section("Rules", &grade.rules))
                 (nested_rules(&grade.items, &grade.rules))
-                @for (number, cause) in (1..).zip(&causes) { (self.cause_section(number, cause)) }
                 (self.rerun_section())
             }
         };
