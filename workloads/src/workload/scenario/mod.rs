@@ -20,6 +20,7 @@ mod defaults;
 mod environment;
 mod expected;
 mod fault_kinds;
+mod fault_targets;
 mod faults;
 mod ignored_options;
 mod layout;
