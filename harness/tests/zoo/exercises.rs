@@ -23,7 +23,7 @@ fn exercises_pass_correct_nodes_and_catch_bugs() {
         let args = format!("-w {name} --bin splitbrain -- node {name}");
         failures.extend(collect_failures(&env, &args));
 
-        assert!(bugs.len() >= 3, "{name}");
+        assert!(bugs.len() >= 3, "{name} needs at least three bugs");
         for bug in bugs {
             let check = bug.fails.as_ref().expect("every bug names a check");
             if !is_caught(&env, &format!("{args} --bug {}", bug.name), check) {

@@ -23,6 +23,7 @@ fn shared_memory_names_are_private_to_node() {
 
 #[test]
 fn program_is_not_root_and_owns_its_files() {
+    crate::run::take_turn();
     require!(host::virtual_time());
     require!(host::feature(Feature::Namespaces));
     // The tracer emulates the `stat` of the shell, and the kernel executes the `statx` of `stat`.

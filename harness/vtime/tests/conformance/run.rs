@@ -4,6 +4,7 @@ use std::env::consts::ARCH;
 use std::ffi::CString;
 use std::path::{Path, PathBuf};
 use std::process;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use support::{Skip, host, require};
 use tempfile::TempDir;
@@ -18,6 +19,16 @@ const MAX_UNFINISHED_RUNS: u32 = 600;
 
 /// Nanoseconds per millisecond.
 pub(crate) const NS_PER_MS: u64 = 1_000_000;
+
+/// Keeps the other tests of this process waiting until this one ends. A child that they fork can
+/// hold the sockets of this test's world open until its `exec`. Only `cargo test` shares a process.
+pub(crate) fn take_turn() {
+    static TURN: Mutex<()> = Mutex::new(());
+    thread_local! {
+        static GUARD: MutexGuard<'static, ()> = TURN.lock().unwrap_or_else(PoisonError::into_inner);
+    }
+    GUARD.with(|_| ());
+}
 
 /// A compiled test program in its own temporary directory.
 pub(crate) struct Program {
@@ -51,6 +62,7 @@ impl Program {
         compiler: &str,
         add_args: impl FnOnce(&mut process::Command, &Path),
     ) -> Result<Self, Skip> {
+        take_turn();
         host::virtual_time()?;
 
         let directory = tempfile::tempdir().expect("a directory");

@@ -111,6 +111,7 @@ fn external_file_is_reported_unless_removed() {
 fn shell_wrappers_run_deterministically() {
     use ExitStatus::{Code, Signal};
 
+    crate::run::take_turn();
     require!(host::virtual_time());
     for (script, status, exit_ms) in [
         ("exec sleep 1", Code(0), 1000),
