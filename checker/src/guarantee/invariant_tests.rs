@@ -256,3 +256,13 @@ fn model_is_detected_only_if_unambiguous() {
         assert_eq!(actual, expected, "{text}");
     }
 }
+
+#[test]
+fn all_accounts_are_one_object() {
+    let guarantee = Guarantee::new(ModelKind::Bank, Level::Balanced).unwrap();
+    let history = history("read = {0 10, 1 0}");
+
+    let report = guarantee.check(&Settings::default(), &history, &Budget::DEFAULT);
+
+    assert_eq!(report.unwrap().object_count, 1);
+}

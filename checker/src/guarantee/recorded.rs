@@ -206,4 +206,22 @@ mod tests {
         let report = recorder.check(ModelKind::Stack).unwrap();
         assert_eq!(report.verdict(), Verdict::Valid);
     }
+
+    #[test]
+    fn output_of_a_timed_operation_is_checked() {
+        for (output, verdict) in [(7, Verdict::Valid), (8, Verdict::Invalid)] {
+            let recorder = Recorder::from_timestamps([
+                (10, Some(20), Request::new(0, "write", 7)),
+                (
+                    30,
+                    Some(40),
+                    Request::new(1, "read", ()).with_output(output),
+                ),
+            ]);
+            assert_eq!(
+                recorder.check(ModelKind::Register).unwrap().verdict(),
+                verdict
+            );
+        }
+    }
 }

@@ -269,4 +269,14 @@ mod tests {
         assert_eq!(grade.max_points, 17);
         assert_eq!(grade.verdict, Verdict::Unknown);
     }
+
+    #[test]
+    fn staff_has_a_page_only_if_it_differs() {
+        let mut grade = crate::document::fixtures::grade();
+        assert!(!grade.has_staff_page());
+
+        grade.items[0].visibility = Some("hidden".to_owned());
+
+        assert!(grade.has_staff_page());
+    }
 }

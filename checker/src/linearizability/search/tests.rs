@@ -423,4 +423,20 @@ fn memory_estimates_are_plausible() {
     let depth_bytes = depth.memory_bytes();
     assert!(is_about(breadth_bytes, 60_000), "{breadth_bytes}");
     assert!(is_about(depth_bytes, 20_000), "{depth_bytes}");
+
+    let mut call_order = CallOrderSearch::new(&problem, &space, true);
+    let initial_bytes = call_order.memory_bytes();
+    call_order.advance(600);
+    assert!(call_order.memory_bytes() > initial_bytes);
+}
+
+#[test]
+fn usage_is_a_subset_if_no_count_is_greater() {
+    let mut usages = state_space::UsageTable::new();
+    let one = usages.increment(state_space::UsageTable::EMPTY, 0);
+    let two = usages.increment(one, 0);
+    let mixed = usages.increment(one, 1);
+
+    assert!(usages.is_subset(one, two) && usages.is_subset(one, mixed));
+    assert!(!usages.is_subset(two, mixed) && !usages.is_subset(mixed, two));
 }

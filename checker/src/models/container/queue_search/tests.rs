@@ -39,3 +39,21 @@ fn peek_is_left_to_the_general_search() {
     };
     assert_eq!(search_takes(&[peek], &Budget::DEFAULT, false), None);
 }
+
+#[test]
+fn repeated_value_is_decided_within_the_step_limit() {
+    let steps = [
+        ContainerOp::Put(1),
+        ContainerOp::Put(1),
+        ContainerOp::Take(1),
+    ];
+    let ops = Vec::from_iter((0..).zip(steps).map(|(index, op)| TimedOp {
+        call: 2 * index,
+        ret: 2 * index + 1,
+        op,
+    }));
+
+    let result = try_search(&ops, &Budget::DEFAULT, true);
+
+    assert_eq!(result, Some(SearchResult::Linearizable(vec![0, 1, 2])));
+}
