@@ -230,9 +230,7 @@ mod tests {
 
     #[test]
     fn only_files_of_ended_submissions_in_public_directories_are_strays() {
-        if !nix::unistd::geteuid().is_root() {
-            return;
-        }
+        support::require!(support::host::root());
         let top = tempfile::tempdir().unwrap();
         let ended = FIRST_ID + SLOT_COUNT - 1;
         let files = [("public/a", ended), ("public/b", 1000), ("plain/c", ended)];
