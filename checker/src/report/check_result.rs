@@ -77,7 +77,7 @@ pub struct CheckResult {
     /// The tests of the process whose success the check is about.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub test_run: Option<Box<TestRun>>,
-    /// A suggestion to change the options of the run. It is only for whoever chose them.
+    /// A suggested change to the run's options. Graded runs omit it, because the suite sets them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub advice: Option<String>,
     /// The reason why Maelstrom accepts what this check has found, phrased to follow "because".

@@ -373,7 +373,7 @@ impl FaultCoverage {
 /// The reason why no fault took effect.
 pub(super) struct Gap {
     pub(super) reason: &'static str,
-    /// A remedy that is only for whoever chose the options.
+    /// A suggested change to the run's options. Graded runs omit it.
     pub(super) advice: Option<&'static str>,
 }
 
