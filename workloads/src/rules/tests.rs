@@ -248,6 +248,13 @@ fn at_most_limits_counts_and_sums() {
         ],
     );
     assert_verdicts(
+        "at_most = 1; within = 1",
+        &[
+            ("wait 10; n0>c1 a x=1; wait 1000; n0>c1 a x=1", Invalid),
+            ("wait 10; n0>c1 a x=1; wait 1001; n0>c1 a x=1", Valid),
+        ],
+    );
+    assert_verdicts(
         "at_most = 0",
         &[
             ("n0>c1 a", Unknown),

@@ -403,3 +403,35 @@ fn sync_op(remote_digest: &Value, remote_messages: Option<&BTreeSet<u64>>) -> Ge
         is_read_only: remote_messages.is_none_or(BTreeSet::is_empty),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::RunOptions;
+
+    #[test]
+    fn final_phase_of_a_script_compares_no_digests() {
+        let mut generator = AntiEntropyGenerator::new(&RunSetup {
+            options: &RunOptions::default(),
+            node_ids: &["n0", "n1"].map(String::from),
+        });
+        let compares = |generator: &mut AntiEntropyGenerator| {
+            let phases = (0..).map_while(|phase| generator.next_phase(phase));
+            let mut ops = phases.flatten().flatten();
+            ops.any(|op| matches!(op, FinalOp::Compare(_)))
+        };
+        assert!(compares(&mut generator));
+
+        let client = ClientContext {
+            slot: 0,
+            node: 0,
+            nodes_communicate: false,
+        };
+        assert!(
+            generator
+                .scripted_op(client, &Request::new("digest"))
+                .is_ok()
+        );
+        assert!(!compares(&mut generator));
+    }
+}

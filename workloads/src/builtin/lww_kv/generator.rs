@@ -3,8 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use checker::history::OpError;
-use protocol::error_code::KEY_DOES_NOT_EXIST;
 use protocol::{Expected, Reply, Request, Shape, number};
 use serde_json::{Map, Value, json};
 
@@ -44,8 +42,8 @@ pub(super) struct LwwKvGenerator {
     in_final_phase: bool,
     /// Whether nodes had exchanged any messages when the current final pass started.
     nodes_communicate: bool,
-    /// The result of each `(node, key)` read in the current final pass.
-    final_reads: BTreeMap<(usize, String), Option<Entry>>,
+    /// The entry that each `(node, key)` returned in the current final pass, if any.
+    final_reads: BTreeMap<(usize, String), Entry>,
 }
 
 #[derive(Debug, Clone)]
@@ -222,10 +220,7 @@ impl LwwKvGenerator {
     fn catch_up_merges(&self, node: usize) -> VecDeque<FinalOp> {
         let mut merges: Vec<Map<String, Value>> = Vec::new();
         for key in self.final_keys() {
-            let current = self
-                .final_reads
-                .get(&(node, key.clone()))
-                .and_then(Option::as_ref);
+            let current = self.final_reads.get(&(node, key.clone()));
             let missing = self
                 .pool
                 .newest(&key)
@@ -352,14 +347,6 @@ impl Generator for LwwKvGenerator {
             }
         }
     }
-
-    fn on_op_error(&mut self, process: ClientContext, op: &GeneratedOp, error: &OpError) {
-        if self.in_final_phase && op.f == "kv_read" && error.code == Some(KEY_DOES_NOT_EXIST) {
-            let key = key_str(op.key.as_ref());
-            self.final_reads
-                .insert((process.node, key.to_owned()), None);
-        }
-    }
 }
 
 impl LwwKvGenerator {
@@ -387,7 +374,7 @@ impl LwwKvGenerator {
         self.pool.record_extra_fields(process.node, &fields);
         if self.in_final_phase {
             self.final_reads
-                .insert((process.node, key.to_owned()), Some(entry));
+                .insert((process.node, key.to_owned()), entry);
         }
         Ok(fields.into())
     }
@@ -447,5 +434,26 @@ fn merge_op(entries: Map<String, Value>) -> GeneratedOp {
         request: Request::new("kv_merge").with("entries", entries),
         reply_kind: "kv_merge_ok".into(),
         is_read_only: false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::RunOptions;
+
+    #[test]
+    fn tie_is_relayed_only_to_nodes_that_were_sent_one_of_its_entries() {
+        let mut generator = LwwKvGenerator::new(&RunSetup {
+            options: &RunOptions::default(),
+            node_ids: &["n0", "n1"].map(String::from),
+        });
+        generator.tie_merge_counts.insert((0, 1), 1);
+        let keys = &generator.keys;
+
+        assert!(generator.can_relay_to(1, &keys.ties[0]));
+        assert!(!generator.can_relay_to(0, &keys.ties[0]));
+        assert!(!generator.can_relay_to(1, &keys.ties[1]));
+        assert!(generator.can_relay_to(0, &keys.written[0]));
     }
 }

@@ -3,7 +3,7 @@
 use checker::report::AnomalyKind;
 
 use super::script::Outcome::{self, Pass, Unknown};
-use super::script::assert_outcomes;
+use super::script::{assert_outcomes, play};
 
 const BROKEN: Outcome = Outcome::Fail(AnomalyKind::BrokenRule);
 
@@ -124,6 +124,29 @@ fn rate_limiter_behaves_like_a_token_bucket() {
     let cases = [(refusal, Pass), (&format!("wait 1100; {refusal}"), BROKEN)];
     assert_outcomes("rate-limiter/fair", &prefix(2), &cases);
     assert_outcomes("rate-limiter/fair", &prefix(1), &[(refusal, BROKEN)]);
+}
+
+#[test]
+fn rate_limiter_cannot_spend_its_burst_twice() {
+    let ask = "n0 ask {address='a'} -> {};";
+    let prefix = format!("init {{rate=1, burst=2}}; {ask} {ask} {ask} wait 1000; {ask}");
+    let cases = [(ask, BROKEN), (&format!("wait 1000; {ask}"), Pass)];
+    assert_outcomes("rate-limiter/limit", &prefix, &cases);
+}
+
+#[test]
+fn final_requests_repeat_only_until_there_is_a_leader() {
+    let has_converged = |name, state| {
+        let script = format!(
+            "final; n0 status -> {{state='{state}', term=1}}; \
+             n1 status -> {{state='follower', term=1}}"
+        );
+        play(name, &script).has_converged
+    };
+
+    assert!(has_converged("leader-election/settled", "leader"));
+    assert!(!has_converged("leader-election/settled", "candidate"));
+    assert!(has_converged("leader-election/timeout", "candidate"));
 }
 
 #[test]

@@ -58,6 +58,13 @@ fn merges_count_only_newer_entries() {
 }
 
 #[test]
+fn summary_counts_the_merges_with_one_possible_answer() {
+    let merge = "n0 kv_merge {x={value='a', ts=1}} -> {updated=1}";
+    let summary = play(UPDATED, merge).result.summary;
+    assert!(summary.contains("(1 checked against"), "{summary}");
+}
+
+#[test]
 fn ties_have_the_same_winner_on_every_node() {
     let prefix = "n0 kv_merge {tie-x={value='a', ts=1}} -> {}; \
                   n0 kv_merge {tie-x={value='b', ts=1}} -> {}; \

@@ -1,11 +1,12 @@
 //! Tests the built-in monitors on short scripts of events.
 //!
-//! The Raft and Kafka monitors are tested against models in `harness/tests/zoo`.
+//! The Raft and Kafka monitors are also tested against models in `harness/tests/zoo`.
 
 mod anti_entropy;
 mod bandwidth;
 mod convergence;
 mod exercises;
+mod kafka;
 mod lww_kv;
 mod oracles;
 mod registers;

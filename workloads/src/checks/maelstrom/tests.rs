@@ -1,13 +1,16 @@
-//! Compares the simplified set and counter checks with the definitions in Jepsen and Maelstrom.
+//! Compares the simplified checks with the definitions in Jepsen and Maelstrom.
 
 use std::collections::BTreeMap;
 
-use checker::EventKind;
 use checker::history::{History, Op, Val, read_json_lines};
+use checker::report::{Anomaly, AnomalyKind, CheckCategory, CheckResult};
+use checker::{EventKind, Verdict};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
+use super::apply_rules;
 use super::histories::{has_valid_final_sums, passes_set_full};
+use crate::checks::Stats;
 
 fn parse_history(lines: &[Value]) -> History {
     let text: String = lines.iter().map(|line| format!("{line}\n")).collect();
@@ -202,4 +205,31 @@ fn counter_sums_match_maelstrom() {
         .filter(|sum| has_valid_final_sums(&counter_history(*sum)))
         .collect();
     assert_eq!(accepted, [8, 9, 10, 13, 14, 15]);
+}
+
+#[test]
+fn malformed_response_is_excused_unless_the_history_is_wrong() {
+    let failure = |name, kind, category| {
+        CheckResult::from_anomaly(name, Anomaly::new(kind, "Failed.")).with_category(category)
+    };
+    let is_excused_with = |name, kind, category| {
+        let mut checks = [
+            failure(
+                "protocol",
+                AnomalyKind::MalformedReply,
+                CheckCategory::Protocol,
+            ),
+            failure(name, kind, category),
+        ];
+        apply_rules(&mut checks, "kafka", true, &Stats::default());
+        checks[0].verdict() != Verdict::Invalid
+    };
+
+    let workload = CheckCategory::Workload;
+    assert!(!is_excused_with("log", AnomalyKind::LostWrite, workload));
+    assert!(is_excused_with(
+        "committed-offsets",
+        AnomalyKind::LostOffset,
+        workload
+    ));
 }

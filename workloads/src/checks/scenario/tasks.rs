@@ -162,3 +162,25 @@ pub(super) fn describe_faults(timeline: &FaultTimeline, count: usize) -> Option<
         )),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn first_failure_of_a_test_decides_whether_it_was_cut_off() {
+        let result = |status| TestResult {
+            name: "pay".to_owned(),
+            unit: None,
+            status,
+            location: None,
+            error: None,
+        };
+
+        let mut attempt = Attempt::new(1, 0);
+        attempt.on_test(result(TestStatus::Running), 0, false);
+        attempt.on_test(result(TestStatus::Failed), 1, true);
+        attempt.on_test(result(TestStatus::Failed), 1, false);
+        assert!(attempt.test(&result(TestStatus::Failed)).is_cut_off);
+    }
+}
