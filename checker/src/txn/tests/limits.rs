@@ -42,16 +42,6 @@ fn too_many_matchings_leave_a_weak_level_undecided() {
 }
 
 #[test]
-fn longer_cycle_of_a_weaker_level_does_not_hide_a_stale_read() {
-    let g1c = "0: w x 1, r z 1; 1: r x 1, w y 1; 2: r y 1, w z 1";
-    let (model, history) = history(&format!("{g1c} | 3: w a 1 | 4: r a nil"));
-
-    let report = check(model, Level::StrictSerializable, &history).to_string();
-
-    assert!(report.contains("op 9 and op 7 must each come"), "{report}");
-}
-
-#[test]
 fn search_pays_for_every_transaction_before_it_starts() {
     let (model, history) = history("0: w x 1; 1: w x 2 | 2: r x 1 | 3: w y 1 | 4: r y nil");
     let verdict =

@@ -392,3 +392,14 @@ fn report_counts_the_versions_whose_order_is_known() {
         assert_eq!(stats["versions"], 3, "{text}");
     }
 }
+
+#[test]
+fn long_cycle_of_a_weaker_level_does_not_hide_a_short_one() {
+    let g1c = "0: w a 1, r e 1; 1: r a 1, w b 1; 2: r b 1, w c 1; 3: r c 1, w d 1; 4: r d 1, w e 1";
+    let g2_realtime = "~5: r x nil, w y 1; 6: w x 1 | 7: r y nil";
+    let (model, history) = history(&format!("{g1c} | {g2_realtime}"));
+
+    let report = check(model, StrictSerializable, &history).to_string();
+
+    assert!(report.contains("(G2-item-realtime)"), "{report}");
+}
