@@ -220,7 +220,17 @@ pub(super) fn badge(verdict: Verdict) -> Markup {
 pub(super) fn render_code_spans(text: &str) -> Markup {
     html! {
         @for (index, part) in text.split('`').enumerate() {
-            @if index % 2 == 1 { code { (part) } } @else { (part) }
+            @if index % 2 == 1 { code { (part) } } @else { (render_words(part)) }
+        }
+    }
+}
+
+/// Renders `text` so that a line does not break at the hyphen of a name or a flag.
+fn render_words(text: &str) -> Markup {
+    html! {
+        @for (index, word) in text.split(' ').enumerate() {
+            @if index > 0 { " " }
+            @if word.len() > 1 && word.contains('-') { span.word { (word) } } @else { (word) }
         }
     }
 }
