@@ -41,15 +41,12 @@ pub(crate) enum Measurement {
 }
 
 impl Measurement {
-    fn describe(&self) -> String {
+    /// Returns `None` for a program that showed no leader.
+    fn describe(&self) -> Option<String> {
         match self {
-            Self::Timing(Some(timing)) => timing.to_string(),
-            Self::Timing(None) => format!(
-                "no election was measured, so the runs assume {}",
-                Timing::default()
-            ),
-            Self::Profile(profile) => profile.to_string(),
-            Self::FailedBaseline(_) => "the run without faults did not pass".to_owned(),
+            Self::Timing(timing) => timing.as_ref().map(Timing::to_string),
+            Self::Profile(profile) => Some(profile.to_string()),
+            Self::FailedBaseline(_) => Some("the run without faults did not pass".to_owned()),
         }
     }
 }
@@ -135,9 +132,9 @@ pub(super) fn calibrate(
         // Without the measurement, the campaign could test a program too weakly and pass.
         let measurement =
             result.map_err(|error| FatalError::new(Exit::Internal, format!("{name}: {error}")))?;
-        executor
-            .reporter
-            .info(&format!("{name}: {}.", measurement.describe()));
+        if let Some(description) = measurement.describe() {
+            executor.reporter.info(&format!("{name}: {description}."));
+        }
 
         for index in cells {
             let cell = &mut request.plan.campaign.cells[index];
