@@ -95,6 +95,18 @@ fn counter_and_g_counter_are_interchangeable() {
 }
 
 #[test]
+fn explain_reads_a_suite_file_as_a_suite() {
+    let env = require!(TestEnv::with_any_clock());
+    let suite = "[suite]\nname = 's'\ntitle = 'S'\n\
+                 [[item]]\nid = 'a'\ntitle = 'A'\npoints = 1\nrun = { workload = 'echo' }\n";
+
+    env.write("s.toml", suite);
+    env.assert_prints("splitbrain explain s.toml", 0, "grade s.toml --bin");
+    env.write("s.toml", &suite.replace("points", "pints"));
+    env.assert_prints("splitbrain explain s.toml", 78, "suite ... pints");
+}
+
+#[test]
 fn name_of_wrong_kind_suggests_matching_command() {
     let env = require!(TestEnv::with_any_clock());
 

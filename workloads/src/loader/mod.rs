@@ -50,6 +50,13 @@ pub fn is_workload_file(text: &str) -> bool {
     (has("workload") || has("op")) && !is_other_format
 }
 
+/// Returns whether `text` is a suite file.
+#[must_use]
+pub fn is_suite_file(text: &str) -> bool {
+    let (sections, _) = toml::de::DeTable::parse_recoverable(text);
+    sections.get_ref().contains_key("suite")
+}
+
 /// Returns the path of the custom model that a workload file names, with the byte range of its TOML
 /// string in `text`.
 #[must_use]

@@ -2,11 +2,14 @@
 
 pub(crate) mod concepts;
 
+use std::path::Path;
+
 use checker::report::AnomalyKind;
 use results::Exit;
 use results::quote::shell_quote;
 use workloads::options::similar_names;
-use workloads::workload_names;
+use workloads::suite::{Suite, built_in};
+use workloads::{loader, workload_names};
 
 use crate::cli::output::{Output, Row};
 use crate::cli::{FatalError, names, suite, workload};
@@ -23,10 +26,15 @@ pub(crate) fn run(
     // Some names, such as `g-set`, are both a workload and a model.
     let concept = concepts::explain(name, output);
     let is_workload = workloads::workload_by_name(name).is_ok();
-    let rules = explain_suite(name, output, settings);
+    let rules = built_in(name)
+        .and_then(|suite| suite.parse().ok())
+        .filter(|suite| suite.notes.is_some())
+        .map(|suite| explain_suite(&suite, name, output));
     if as_file {
         output.print(&workload::from_argument(name, settings)?.text)?;
-    } else if is_workload || (name.ends_with(".toml") && rules.is_none()) {
+    } else if is_suite_file(name, settings) {
+        output.print(&explain_suite(&suite::load(name, settings)?, name, output))?;
+    } else if is_workload || name.ends_with(".toml") {
         let workload = workload::from_argument(name, settings)?;
         workload::print_spec(&workload, output)?;
         if let Some(rules) = rules {
@@ -48,19 +56,26 @@ pub(crate) fn run(
     Ok(Exit::Valid)
 }
 
-/// Returns the rules of a built-in suite or of a suite file, if it has any.
-fn explain_suite(name: &str, output: &Output, settings: &Settings) -> Option<String> {
-    let suite = suite::load(name, settings).ok()?;
-    let notes = suite.notes?;
-    let paragraphs = notes.trim().split("\n\n");
+fn is_suite_file(name: &str, settings: &Settings) -> bool {
+    let read = || settings.sources.read_to_string(Path::new(name));
+    name.ends_with(".toml") && read().is_ok_and(|text| loader::is_suite_file(&text))
+}
+
+/// Returns the rules of the suite that the command line calls `name`.
+fn explain_suite(suite: &Suite, name: &str, output: &Output) -> String {
+    let notes = suite.notes.as_deref();
+    let paragraphs = notes
+        .unwrap_or("The suite has no `notes`.")
+        .trim()
+        .split("\n\n");
     let wrapped = Vec::from_iter(paragraphs.map(|text| output.wrap(&text.replace('\n', " "))));
     let rules = wrapped.join("\n");
-    Some(format!(
+    format!(
         "Rules of the suite {}:\n\n{rules}\nTo grade a program:\n\n  \
          splitbrain grade {} --bin PROGRAM\n",
         suite.name,
         shell_quote(name)
-    ))
+    )
 }
 
 /// Explains an anomaly or a protocol problem.
