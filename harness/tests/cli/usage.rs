@@ -98,7 +98,7 @@ fn counter_and_g_counter_are_interchangeable() {
 fn explain_reads_a_suite_file_as_a_suite() {
     let env = require!(TestEnv::with_any_clock());
     let suite = "[suite]\nname = 's'\ntitle = 'S'\n\
-                 [[item]]\nid = 'a'\ntitle = 'A'\npoints = 1\nrun = { workload = 'echo' }\n";
+                 [[item]]\nid = 'a'\ntitle = 'A'\npoints = 1\nkind = 'run'\nworkload = 'echo'\n";
 
     env.write("s.toml", suite);
     env.assert_prints("splitbrain explain s.toml", 0, "grade s.toml --bin");
