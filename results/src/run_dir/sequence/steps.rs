@@ -134,6 +134,18 @@ impl<'a> Describer<'a> {
             || op.is_some_and(|op| self.anomaly.ops.contains(&op.index))
     }
 
+    /// Returns whether a node sent `message` right after it had received a witness.
+    fn follows_witness(&self, message: &Message<'_>) -> bool {
+        let send = message.send;
+        let node = &*send.event.src;
+        let earlier = self.deliveries.range((node, 0)..(node, send.position));
+        let cause = self.message(earlier.map(|(_, id)| *id).next_back());
+        cause.is_some_and(|cause| {
+            let mut arrivals = cause.deliveries.iter();
+            self.is_witness(cause) && arrivals.all(|arrival| !is_late(*arrival, send))
+        })
+    }
+
     /// Returns the response to `request` if it shares its row, because it depends on nothing else.
     fn inline_response(&self, request: &Message<'_>) -> Option<&'a Message<'a>> {
         let response = self.message(request.response)?;
@@ -205,6 +217,10 @@ impl<'a> Describer<'a> {
 
         step.row.outcome = join(&[&fate, &response]);
         step.row.is_lost = message.deliveries.is_empty() && message.drop.is_some();
+        // This may be the only attempt to pass on a lost update, so other drops must not hide it.
+        if step.row.is_lost && self.follows_witness(message) {
+            step.kind = step.kind.map(|kind| format!("{kind} after a witness"));
+        }
         step.changed_node = message
             .op
             .filter(|op| !op.is_final)

@@ -175,6 +175,27 @@ fn numbered_heartbeats_keep_their_first_and_last() {
 }
 
 #[test]
+fn drop_that_follows_a_witness_is_not_folded() {
+    let mut run = TestRun::default();
+    let mut anomaly = Anomaly::new(AnomalyKind::LostAdd, "wrong");
+    let add = run.call(4000, "n0", json!({"type": "add"}), json!({}));
+    for number in 0..80 {
+        run.send(number * 100, ["n0", "n1"], &count(number), &[]);
+    }
+    let read = run.call(9000, "n1", json!({"type": "read"}), json!({"value": 0}));
+    anomaly.ops.extend([add, read]);
+    run.events.sort_by_key(Event::time_ns);
+
+    insta::assert_snapshot!(format_rows(&to_rows(&run.events, &anomaly, false)), @r#"
+    0 n0 → n1, count {"n":0}, dropped
+    4000 1, c1 → n0, add, ok
+    4000 n0 → n1, count {"n":40}, dropped
+    7900 n0 → n1, count {"n":79} (after 77 of this type), dropped
+    9000 3, c1 → n1, read, {"value":0}
+    "#);
+}
+
+#[test]
 fn connection_that_breaks_later_is_shown_at_its_end() {
     let mut run = TestRun::default();
     run.send(10, ["n0", "n1"], &json!({"type": "connection"}), &[]);
