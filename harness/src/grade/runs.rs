@@ -157,7 +157,7 @@ impl Grader<'_> {
             }
             self.forget(&explored);
             *warning = Some(format!(
-                "Warning: passed only without thread switches, and --strict shows why. {}",
+                "Warning: it does not pass if threads switch at any lock (see --strict). {}",
                 explored.summary
             ));
         } else {

@@ -239,7 +239,7 @@ fn brief_item_lasts_longer_in_real_time() {
 fn race_is_a_warning_in_gossip_glomers() {
     let env = require!(set_up());
     let grade = "splitbrain grade gossip-glomers --item 2-races --bin relock.py";
-    env.assert_prints(grade, 0, "Warning: passed");
+    env.assert_prints(grade, 0, "Warning: it does not pass if");
     env.assert_prints(&format!("{grade} --strict"), 1, "Duplicate ID");
 
     env.assert_succeeds("sed -i 's/load() + 1/1/' relock.py");

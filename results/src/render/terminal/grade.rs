@@ -58,6 +58,9 @@ pub fn grade_report(grade: &GradeDocument, style: Style) -> String {
     }
 
     parts.push(render_warnings(grade, style));
+    if !causes.is_empty() {
+        parts.push(render_passed_notes(grade, style));
+    }
     parts.push(render_programs(grade, style));
     parts.push(render_score_table(grade, &causes, style));
     join_sections(parts)
@@ -215,6 +218,27 @@ fn render_warnings(grade: &GradeDocument, style: Style) -> String {
             .map(|error| render_uncaught_warning(error, style))
             .collect(),
     )
+}
+
+/// Renders the warnings and measurements of passed items, of which the table has only the start.
+fn render_passed_notes(grade: &GradeDocument, style: Style) -> String {
+    let mut groups: Vec<(&str, Vec<&str>)> = Vec::new();
+    for item in &grade.items {
+        let is_explained = item.weak || item.uncaught.is_some();
+        if item.verdict != Verdict::Valid || item.note.is_empty() || is_explained {
+            continue;
+        }
+        match groups.iter_mut().find(|(note, _)| *note == item.note) {
+            Some((_, ids)) => ids.push(&item.id),
+            None => groups.push((&item.note, vec![&item.id])),
+        }
+    }
+
+    let paragraphs = groups.iter().map(|(note, ids)| {
+        let text = format!("{} passed. {note}", ids.join(", "));
+        format_paragraph(&text, 0, style.columns())
+    });
+    join_sections(paragraphs.collect())
 }
 
 fn render_replay_command(grade: &GradeDocument, style: Style) -> String {

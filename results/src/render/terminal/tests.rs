@@ -131,6 +131,16 @@ fn adversarial_items() -> Vec<ItemResult> {
 }
 
 #[test]
+fn warning_of_a_passed_item_is_whole_next_to_a_failure() {
+    let mut grade = fixtures::grade();
+    let item = &mut grade.items[0];
+    item.weak = false;
+    item.note = format!("Warning: {}a data race.", "one thing and ".repeat(4));
+
+    assert!(grade_report(&grade, PLAIN).contains("race."));
+}
+
+#[test]
 fn colour_does_not_affect_layout() {
     for run in [
         fixtures::invalid_verdict(),
