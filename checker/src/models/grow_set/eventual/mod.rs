@@ -69,8 +69,16 @@ struct GrowSetChecker<'a> {
     non_list_reads: u64,
     phantoms: AnomalyCollector<Anomaly<u32>>,
     duplicates: AnomalyCollector<Anomaly<u32>>,
-    /// Violations in which a read lacks an element that an earlier read on the same node returned.
-    vanished: AnomalyCollector<Anomaly<u32>>,
+    /// At most one entry for each node and element.
+    vanished: Vec<Vanishing>,
+}
+
+/// A read that lacks an element which an earlier read on the same node returned.
+struct Vanishing {
+    /// The index in `GrowSetChecker::elements`.
+    element: usize,
+    earlier_read: u32,
+    read: u32,
 }
 
 /// An element that was added or read.
@@ -139,7 +147,7 @@ impl<'a> GrowSetChecker<'a> {
             non_list_reads: 0,
             phantoms: AnomalyCollector::new(),
             duplicates: AnomalyCollector::new(),
-            vanished: AnomalyCollector::new(),
+            vanished: Vec::new(),
         };
 
         for (index, is_completion) in history.events() {
@@ -234,8 +242,8 @@ impl<'a> GrowSetChecker<'a> {
         let node = &mut self.nodes[node_index];
         node.observations.resize(self.elements.len(), None);
 
-        let mut vanished = Vec::new();
-        for (element, observation) in self.elements.iter_mut().zip(&mut node.observations) {
+        let states = self.elements.iter_mut().zip(&mut node.observations);
+        for (index, (element, observation)) in states.enumerate() {
             if element.last_read_seq == self.reads {
                 element.known_by.get_or_insert(read);
                 element.last_present = element.last_present.max(Some(read));
@@ -253,13 +261,12 @@ impl<'a> GrowSetChecker<'a> {
                 && !observation.has_vanished
             {
                 observation.has_vanished = true;
-                vanished.push((element.value, observation.read));
+                self.vanished.push(Vanishing {
+                    element: index,
+                    earlier_read: observation.read,
+                    read,
+                });
             }
-        }
-
-        for (value, earlier_read) in vanished {
-            let violation = self.vanished_violation(read, value, earlier_read);
-            self.vanished.push_with(|| violation);
         }
     }
 
@@ -309,15 +316,35 @@ impl<'a> GrowSetChecker<'a> {
         new_violation(AnomalyKind::DuplicateElement, summary, [read])
     }
 
-    fn vanished_violation(&self, read: u32, value: Val, earlier_read: u32) -> Anomaly<u32> {
+    fn find_vanished(&self) -> AnomalyCollector<Anomaly<u32>> {
+        let mut violations = AnomalyCollector::new();
+        for vanishing in &self.vanished {
+            violations.push_with(|| self.vanished_violation(vanishing));
+        }
+        violations
+    }
+
+    fn vanished_violation(&self, vanishing: &Vanishing) -> Anomaly<u32> {
+        let &Vanishing {
+            element,
+            earlier_read,
+            read,
+        } = vanishing;
         let node = self.node_name(read);
-        let value = self.format_value(value);
+        let value = self.format_value(self.elements[element].value);
         let earlier_label = self.op_label(earlier_read);
         let label = self.op_label(read);
-        let summary = format!(
+        let mut summary = format!(
             "{label} on {node} did not return {value}, although {earlier_label} had returned it \
              on the same node."
         );
+
+        if let Some(last) = &self.nodes[self.node_index(read)].final_read
+            && last.op > read
+            && last.contains.get(element) == Some(&true)
+        {
+            summary += " Its final read has it again.";
+        }
         new_violation(AnomalyKind::LostElement, summary, [earlier_read, read])
     }
 
@@ -330,7 +357,7 @@ impl<'a> GrowSetChecker<'a> {
     fn into_report(mut self) -> Report {
         let violations = self
             .find_lost_elements()
-            .chain(std::mem::take(&mut self.vanished))
+            .chain(self.find_vanished())
             .chain(std::mem::take(&mut self.phantoms))
             .chain(self.find_visible_failed_adds())
             .chain(std::mem::take(&mut self.duplicates))

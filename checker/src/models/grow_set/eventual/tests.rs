@@ -96,7 +96,7 @@ fn observed_element_must_not_vanish() {
     insta::assert_snapshot!(
         result.summary,
         @"Lost element: op 9 on n0 did not return 2, although op 5 had returned it on the same \
-          node."
+          node. Its final read has it again."
     );
     assert_eq!(result.anomalies[0].ops, [4, 8]);
 }
