@@ -5,8 +5,8 @@ use results::document::ItemCause;
 use results::quote::escape_and_truncate_middle;
 use sandbox::lookup;
 
-/// Maximum length of a message, which may quote file names and compiler output.
-const MAX_MESSAGE_CHARS: usize = 400;
+/// Maximum length of a message, which may quote the output of a download and of a compiler.
+const MAX_MESSAGE_CHARS: usize = 700;
 
 /// An error from finding or building a program.
 #[derive(Debug, Clone, thiserror::Error)]

@@ -131,7 +131,7 @@ fn failed_download_is_the_cause_for_every_program_that_needs_it() {
         "GOPROXY=http://127.0.0.1:1 splitbrain grade gossip-glomers --item 1 --item 2 \
          --all class --env GOPROXY --out graded",
         3,
-        "could not be downloaded: ... connection refused ... with --env.",
+        "could not be downloaded: ... connection refused ... with --env, as in",
     );
 
     let class = env.run_shell("cat graded/class.json").json();

@@ -7,6 +7,6 @@ fi
 compiler=$(go env CC)
 printf '#include <pthread.h>\nint main(void) { return 0; }\n' >main.c
 if ! $compiler -o main main.c; then
-    echo "Go needs a C compiler for it, and CC=$compiler does not work" >&2
+    echo "Go needs a C compiler for it, and CC=$compiler does not work (to use another, set CC and pass --env CC)" >&2
     exit 1
 fi
