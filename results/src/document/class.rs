@@ -174,13 +174,11 @@ impl ClassDocument {
             let Some(example) = submission.first_failed_item() else {
                 continue;
             };
-            let failed: Vec<&str> = submission
-                .grade
-                .items
-                .iter()
-                .filter(|item| item.verdict == Verdict::Invalid)
-                .map(|item| item.id.as_str())
-                .collect();
+            let items = submission.grade.items.iter();
+            let mut items = Vec::from_iter(items.filter(|item| item.verdict == Verdict::Invalid));
+            let first_cause = items.first().map(|item| &item.cause);
+            items.retain(|item| Some(&item.cause) == first_cause);
+            let failed = Vec::from_iter(items.iter().map(|item| item.id.as_str()));
 
             let mistake = (failed.first().copied(), example.failure_title());
             let group = by_mistake.entry(mistake).or_insert_with(|| FailureGroup {
