@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use checker::formatting::{format_seconds, shorten_values};
-use checker::report::Anomaly;
+use checker::report::{Anomaly, AnomalyKind};
 use maud::{Markup, html};
 
 use crate::document::SequenceRow;
@@ -26,6 +26,14 @@ pub(super) fn render_whole_run(rows: &[SequenceRow]) -> Markup {
 
 /// Renders the messages around an anomaly, or nothing if the trace has none.
 pub(super) fn render_excerpt(trace: &Trace, anomaly: &Anomaly) -> Markup {
+    // No single message shows that a run as a whole exceeds a limit.
+    if matches!(
+        anomaly.kind,
+        AnomalyKind::TooManyMessages | AnomalyKind::TooSlow
+    ) {
+        return html! {};
+    }
+
     let excerpt = trace.excerpt(anomaly);
     let rows = Vec::from_iter(excerpt.iter().map(|row| to_row(trace, row)));
     let caption = "Selected messages around the failure. Others between them are omitted.";
