@@ -13,14 +13,14 @@ use crate::supervisor::cancellation::RunLimits;
 #[derive(Debug, Args, Clone)]
 pub(crate) struct LimitFlags {
     /// Stop a run after this much real time (bare number: s) [default: 5m plus twice the run's time
-    /// limit]
+    /// limit, and at least 25m for programs on sockets]
     #[arg(long, value_name = "DURATION", value_parser = Seconds::<u64>::parse_limit)]
     pub(crate) wall_limit: Option<u64>,
 
     /// Stop a run when a node has used this much CPU time (bare number: s) [default: 1m plus twice
-    /// the run's time limit]. If a node computes for half of it without making a system call while
-    /// a request is pending, it is reported as stuck in an infinite loop. Without this option, that
-    /// happens after the request timeout.
+    /// the run's time limit, and at least 21m on sockets]. If a node computes for half of it
+    /// without making a system call while a request is pending, it is reported as stuck in an
+    /// infinite loop. Without this option, that happens after the request timeout.
     #[arg(long, value_name = "DURATION", value_parser = Seconds::<u64>::parse_limit)]
     cpu_limit: Option<u64>,
 

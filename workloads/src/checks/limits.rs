@@ -110,7 +110,7 @@ fn measure_latency(stats: &Stats, checks: &[CheckResult]) -> Latency {
         .find_map(|check| check.stats.get(STABLE_LATENCY_MS));
     if let Some(quantiles) = stable_latency {
         return Latency {
-            label: "latency until all nodes have a value",
+            label: "stable latency",
             median_ms: quantiles.get("p50").and_then(Value::as_f64),
             max_ms: quantiles.get("max").and_then(Value::as_f64),
         };

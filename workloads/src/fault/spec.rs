@@ -222,7 +222,12 @@ impl FaultSpec {
                 if let Some(first) = cycle.first() {
                     cycle.push(first.clone());
                 }
-                format!("majorities ring: {}", cycle.join(" - "))
+                // Three nodes are all neighbors, so each hears only the one before it.
+                if cycle.len() == 4 {
+                    format!("majorities ring: only {}", cycle.join(" > "))
+                } else {
+                    format!("majorities ring: {}", cycle.join(" - "))
+                }
             }
             PartitionShape::Targets => self.describe_targets(&nodes),
         }

@@ -31,7 +31,7 @@ pub(crate) struct Strictness {
     availability: Option<Availability>,
 
     /// Maximum time to wait for the nodes to converge after the last fault (bare number: s)
-    /// [default: 10s]
+    /// [default: 10s, or 60s for servers]
     #[arg(long, value_name = "DURATION", value_parser = Seconds::<f64>::parse)]
     #[arg(allow_negative_numbers = true)]
     pub(crate) recovery: Option<f64>,

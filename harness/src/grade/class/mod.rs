@@ -149,7 +149,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
             let mut submission = Submission {
                 name: entry.name.clone(),
                 merged: entry.merged.clone(),
-                grade: placeholder_grade(suite, Verdict::Unknown, "not-run", "not run yet"),
+                grade: placeholder_grade(suite, Verdict::Unknown, "not-run", "not finished"),
             };
 
             match read_saved_grade(&self.dir, &submission) {

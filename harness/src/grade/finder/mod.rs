@@ -190,7 +190,8 @@ impl<'a> Finder<'a> {
         if let Some(error) = self.candidates.find_gap() {
             return Err(error);
         }
-        let reason = "found no program for this item. You can name one in splitbrain.toml.";
+        let reason = "found no program for this item. If there is one, add \
+                      `program.ITEM = \"PATH\"` to splitbrain.toml.";
         Err(PrepareError::not_attempted(reason))
     }
 

@@ -115,7 +115,7 @@ pub(super) fn script_site(task: &str, exit: &ExitSummary) -> FailureSite {
 /// Identifies the crash of a node or a server, whichever of its replicas had it.
 pub(in crate::checks) fn crash_site(exit: &ExitSummary) -> Option<FailureSite> {
     let name = without_data(exit.error.as_ref().or(exit.last_line.as_ref())?);
-    (!name.is_empty()).then(|| FailureSite {
+    name.contains(char::is_alphanumeric).then(|| FailureSite {
         name,
         location: exit.location.clone(),
     })
