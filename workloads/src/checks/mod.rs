@@ -264,6 +264,7 @@ impl<'a> RunChecks<'a> {
         for monitor in self.checks {
             checks.extend(finish_check(monitor, &mut self.coverage));
         }
+        remove_unfounded_cas_failure(&mut checks);
 
         let rules = self.rules.finish().unwrap_or_else(|unknown| vec![*unknown]);
         let matched_rules = RulesMonitor::matched_rules(&rules);
@@ -327,6 +328,20 @@ impl<'a> RunChecks<'a> {
             stats,
             was_cut_short: self.was_cut_short,
         }
+    }
+}
+
+/// Removes a failure of the `cas` check if the history is wrong anyway. That check trusts the
+/// reads, so a stale read can make it blame a correct rejection.
+fn remove_unfounded_cas_failure(checks: &mut Vec<CheckResult>) {
+    let has_failed = |check: &CheckResult| check.verdict() == Verdict::Invalid;
+    let has_wrong_history = checks.iter().any(|check| {
+        check.category == CheckCategory::Workload
+            && check.name != CAS_CHECK_NAME
+            && has_failed(check)
+    });
+    if has_wrong_history {
+        checks.retain(|check| check.name != CAS_CHECK_NAME || !has_failed(check));
     }
 }
 

@@ -478,3 +478,15 @@ fn counts_operations_that_overlap_faults() {
     assert_eq!(stats.ops.invoked, 4);
     assert_eq!(stats.during_faults, 2);
 }
+
+#[test]
+fn stale_read_does_not_blame_a_rejected_cas() {
+    let failure = |name| CheckResult::invalid(name, "Failed.", Vec::new());
+    let mut checks = vec![failure(CAS_CHECK_NAME)];
+    remove_unfounded_cas_failure(&mut checks);
+    assert_eq!(checks.len(), 1);
+
+    checks.push(failure("linearizable").with_category(CheckCategory::Workload));
+    remove_unfounded_cas_failure(&mut checks);
+    assert_eq!(checks, [failure("linearizable")]);
+}

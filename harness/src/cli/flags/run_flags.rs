@@ -44,7 +44,8 @@ pub(crate) struct RunFlags {
     #[arg(allow_negative_numbers = true)]
     time_limit: Option<f64>,
 
-    /// Mean latency between nodes (bare number: ms) [default: a random delay of up to 10ms]
+    /// Mean latency between nodes (bare number: ms) [default: a random delay of up to 10ms, or
+    /// 0.25ms on sockets]
     #[arg(long, value_name = "DURATION", value_parser = Millis::<f64>::parse)]
     #[arg(allow_negative_numbers = true)]
     latency: Option<f64>,

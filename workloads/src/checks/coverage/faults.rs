@@ -301,7 +301,7 @@ impl FaultCoverage {
 
         for kind in &self.requested {
             if !counts.contains_key(kind) {
-                text += &format!(" No {kind} fault took effect.");
+                text += &format!(" No {kind} fault took effect during the work.");
             }
         }
 
