@@ -40,7 +40,11 @@ impl Program {
         match fs::metadata(&file) {
             Err(error) => Err(diagnose_metadata_error(file, &error)),
             Ok(metadata) if metadata.is_dir() => Err(StartError::IsDirectory { file }),
-            Ok(_) if !is_executable_file(&file) => Err(StartError::NotExecutable { file }),
+            Ok(_) if !is_executable_file(&file) => {
+                // `chmod` would not help a file of an unknown format.
+                check_format(&file, settings)?;
+                Err(StartError::NotExecutable { file })
+            }
             Ok(_) => check_format(&file, settings),
         }
     }

@@ -208,6 +208,19 @@ fn only_program_is_in_doubt_after_a_usage_error_but_not_after_a_crash() {
 }
 
 #[test]
+fn failed_build_is_in_doubt_next_to_sources_in_another_language() {
+    let env = require!(TestEnv::new());
+    let broken = ("main.c", "int main(void) { oops }");
+    write_repository(&env, "class/alone", &[broken]);
+    write_repository(&env, "class/mixed", &[broken, ("echo.ts", "")]);
+
+    assert_eq!(
+        grade_class(&env, ""),
+        ["main.c build-failed", "ambiguous-program"]
+    );
+}
+
+#[test]
 fn programs_that_came_with_the_course_earn_no_points() {
     let env = require!(TestEnv::new());
     let echo = format!("{ECHO}\n# echo_ok");

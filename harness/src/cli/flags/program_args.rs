@@ -55,7 +55,7 @@ pub(crate) struct ProgramArgs {
     /// Random seed [default: random, but 1 for grade]
     ///
     /// The same seed generates the same operations and faults. SEED can be a decimal number, a hex
-    /// number (0x...) or a git hash.
+    /// number (0x...) or a git hash. The items of a suite may have fixed seeds instead.
     #[arg(long, value_name = "SEED")]
     pub(crate) seed: Option<Seed>,
 

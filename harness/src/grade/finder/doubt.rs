@@ -29,8 +29,6 @@ impl Doubt<'_> {
     /// Returns the error of `item`, with the line that would choose `candidate`.
     pub(super) fn to_error(&self, item: &Item, candidate: &Path) -> PrepareError {
         let name = decode_name(candidate.as_os_str());
-        let shorten =
-            |error: &str| escape_and_truncate_middle(error.trim_end_matches('.'), MAX_ERROR_CHARS);
         let reason = match self {
             Self::Unusable(error) => {
                 format!("{name} may be the program, but failed: {}", shorten(error))
@@ -50,12 +48,44 @@ impl Doubt<'_> {
     }
 }
 
+fn shorten(error: &str) -> String {
+    escape_and_truncate_middle(error.trim_end_matches('.'), MAX_ERROR_CHARS)
+}
+
 /// Returns whether a program's name leaves open which workload it is for.
 pub(super) fn is_unassigned(relation: PathMatch) -> bool {
     matches!(relation, PathMatch::Numbered | PathMatch::Unnamed)
 }
 
 impl Finder<'_> {
+    /// Fails if `entry` names no item and does not build, while the project has sources in another
+    /// language. Those may be the real programs.
+    pub(super) fn check_other_language(
+        &self,
+        Search { suite, item, .. }: Search<'_>,
+        entry: &Path,
+    ) -> Result<(), PrepareError> {
+        let relation = suite.challenges.compare(entry, suite.workload_name(item));
+        let Some(Err(error)) = self.built.get(entry) else {
+            return Ok(());
+        };
+        let is_own_failure = error.kind == PrepareErrorKind::BuildFailed;
+        if !is_own_failure || !is_unassigned(relation) || self.candidates.find_gap().is_none() {
+            return Ok(());
+        }
+
+        let message = format!(
+            "{} may be the program, but {}. If the programs are other files, give the command that \
+             builds them with --build, or as `build` in splitbrain.toml or in --overrides FILE.",
+            decode_name(entry.as_os_str()),
+            shorten(&error.message)
+        );
+        Err(PrepareError {
+            output: error.output.clone(),
+            ..PrepareError::new(PrepareErrorKind::AmbiguousProgram, message)
+        })
+    }
+
     /// Returns a program among `paths` that may implement the workload although its probe has
     /// failed, and the error of that probe.
     pub(super) fn find_unusable_program<'a>(

@@ -178,8 +178,9 @@ impl<'a> Finder<'a> {
         let mut own_paths = Vec::from_iter(self.candidates.paths().map(Path::to_owned));
         own_paths.retain(|path| !bundled.contains(path));
 
-        if let Some(found) = self.search(search, &own_paths).await? {
-            return Ok(found);
+        if let Some((recipe, subcommand)) = self.search(search, &own_paths).await? {
+            self.check_other_language(search, &recipe.entry)?;
+            return Ok((recipe, subcommand));
         }
         if let Some((path, error)) = self.find_unusable_program(search, &own_paths) {
             return Err(Doubt::Unusable(error).to_error(item, path));
