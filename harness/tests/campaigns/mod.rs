@@ -231,7 +231,7 @@ fn timeouts_do_not_hide_safety_violations() {
         assert!(verdict_files.contains(example_id), "{kind}");
     }
 
-    env.assert_prints("cat c/report.html", 0, "stale-read ... unavailable");
+    env.assert_prints("cat c/report.html", 0, "...stale-read...unavailable");
 }
 
 #[test]

@@ -173,7 +173,7 @@ fn incomplete_reason(
         Some("The campaign is incomplete. Run the same command to resume it.".to_owned())
     } else if !missing.is_empty() {
         Some(describe_missing_shards(&missing))
-    } else if cells.iter().any(|cell| cell.machine_failed > 0) {
+    } else if records.runs.values().any(|run| run.machine_failed) {
         Some("Some runs could not finish. To repeat them, resume with --out DIR.".to_owned())
     } else if has_undecided_control || cells.iter().any(lacks_runs) {
         let reason = if cells.iter().any(|cell| cell.invalid > 0) {

@@ -49,5 +49,7 @@ pub(crate) fn find_excuse(error: &CommandError, output: &str) -> Option<String> 
     let line = [Lack::Space, Lack::Processes, Lack::Toolchain]
         .iter()
         .find_map(|lack| lack.find_in(output))?;
-    Some(format!("this machine could not build the program: {line}"))
+    Some(format!(
+        "the build failed, perhaps because this machine lacks something: {line}"
+    ))
 }
