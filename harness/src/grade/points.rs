@@ -192,6 +192,9 @@ pub(super) fn score_runs(
         row.points = credits.min().unwrap_or(0);
     }
     row.runs = runs.into_iter().filter_map(Result::ok).collect();
+    let mut checks = row.runs.iter().flat_map(|run| &run.checks);
+    let is_excused = checks.any(|check| check.maelstrom_passes.is_some());
+    row.is_excused = is_excused && expect == Verdict::Valid && row.verdict == Verdict::Valid;
     row
 }
 

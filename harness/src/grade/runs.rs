@@ -20,6 +20,15 @@ const MIN_REAL_TIME_LIMIT_S: f64 = 2.0;
 /// The factor by which a run that tested too little gets longer.
 const UNTESTED_RUN_FACTOR: f64 = 4.0;
 
+/// What the runs of an exploring item had to do without.
+#[derive(Default)]
+struct Fallback {
+    /// The warning that a lenient run did not pass under exploration.
+    failure: Option<String>,
+    /// The note about a feature that this machine lacks.
+    note: Option<String>,
+}
+
 impl Grader<'_> {
     /// Runs an item with each of its seeds, until its score is certain.
     pub(super) async fn grade_runs(&mut self, item: &Item, run_item: &RunItem) -> ItemResult {
@@ -46,7 +55,7 @@ impl Grader<'_> {
 
         let dir = self.request.dir.join(&item.id);
         let mut runs = Vec::new();
-        let mut warning = None;
+        let mut fallback = Fallback::default();
         for seed in &seeds {
             let run_dir = match seeds.len() {
                 1 => dir.clone(),
@@ -61,7 +70,7 @@ impl Grader<'_> {
                 harmless_refusals: Vec::new(),
                 clock: self.request.clock,
             };
-            let result = self.run_until_tested(request, &mut warning).await;
+            let result = self.run_until_tested(request, &mut fallback).await;
             // A submission can put a link or a file in the way of the scenario's own files.
             if let Err(error @ RunError::Install(InstallError::Copy { source, .. })) = &result
                 && source.kind() != ErrorKind::StorageFull
@@ -86,10 +95,11 @@ impl Grader<'_> {
 
         let mut result = points::score_runs(item, run_item.expect, runs, seeds.len());
         result.time_s = start_time.elapsed().as_secs_f64();
-        if let Some(warning) = warning
+        if let Some(note) = fallback.failure.as_ref().or(fallback.note.as_ref())
             && result.verdict == Verdict::Valid
         {
-            result.note = warning;
+            result.note.clone_from(note);
+            result.is_excused |= fallback.failure.is_some();
         }
 
         let uncaught = find_uncaught(&result);
@@ -118,16 +128,16 @@ impl Grader<'_> {
     async fn run_until_tested(
         &mut self,
         mut request: RunRequest,
-        warning: &mut Option<String>,
+        fallback: &mut Fallback,
     ) -> Result<VerdictDocument, RunError> {
-        let first = self.run_with_fallback(request.clone(), warning).await?;
+        let first = self.run_with_fallback(request.clone(), fallback).await?;
         let may_help = first.is_untested() && first.stats.ops.ok > 0;
         if !may_help || built_in(&self.request.suite.name).is_none() {
             return Ok(first);
         }
         self.forget(&first);
         request.options.time_limit *= UNTESTED_RUN_FACTOR;
-        self.run_with_fallback(request, warning).await
+        self.run_with_fallback(request, fallback).await
     }
 
     /// Keeps a run from being reused, because the next one replaces its files.
@@ -136,12 +146,12 @@ impl Grader<'_> {
             .retain(|(_, earlier)| earlier.run_dir != run.run_dir);
     }
 
-    /// Executes a run. Falls back to the fair schedule, and sets `warning`, if this machine cannot
+    /// Executes a run. Falls back to the fair schedule, and says so in `fallback`, if this machine cannot
     /// explore, or if exploration fails a lenient run. A failure that remains is not a race.
     async fn run_with_fallback(
         &mut self,
         mut request: RunRequest,
-        warning: &mut Option<String>,
+        fallback: &mut Fallback,
     ) -> Result<VerdictDocument, RunError> {
         if request.options.explore.is_none() {
             return self.run_or_reuse(request).await;
@@ -151,19 +161,19 @@ impl Grader<'_> {
             let explored = self.run_or_reuse(request.clone()).await?;
             if explored.verdict == Verdict::Valid || !request.options.lenient || self.interrupted {
                 if !explored.warnings.is_empty() {
-                    *warning = Some(format!("Note: {}.", explored.warnings.join("; ")));
+                    fallback.note = Some(format!("Note: {}.", explored.warnings.join("; ")));
                 }
                 return Ok(explored);
             }
             self.forget(&explored);
-            *warning = Some(format!(
+            fallback.failure = Some(format!(
                 "Warning: it does not pass if threads switch at any lock (see --strict). {}",
                 explored.summary
             ));
         } else {
             let time_limit = request.options.time_limit.max(MIN_REAL_TIME_LIMIT_S);
             request.options.time_limit = time_limit;
-            *warning = Some(format!(
+            fallback.note = Some(format!(
                 "Warning: threads are explored only in virtual time. This item ran in real time, \
                  with a time limit of {time_limit} s."
             ));

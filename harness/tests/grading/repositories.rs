@@ -221,6 +221,17 @@ fn failed_build_is_in_doubt_next_to_sources_in_another_language() {
 }
 
 #[test]
+fn class_lists_the_items_that_pass_only_by_leniency() {
+    let env = require!(TestEnv::new());
+    let inventive = BROADCAST.replace("seen = []", "seen = [-1]");
+    write_repository(&env, "class/ada", &[("broadcast.py", BROADCAST)]);
+    write_repository(&env, "class/ben", &[("broadcast.py", &inventive)]);
+
+    let grade = "splitbrain grade gossip-glomers --item 3a --all class";
+    env.assert_prints(grade, 0, "Passed with warnings: 1 submission ... ben: 3a");
+}
+
+#[test]
 fn programs_that_came_with_the_course_earn_no_points() {
     let env = require!(TestEnv::new());
     let echo = format!("{ECHO}\n# echo_ok");

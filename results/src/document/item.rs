@@ -28,6 +28,9 @@ pub struct ItemResult {
     pub time_s: f64,
     /// The reason for a failure, or a warning about an item that passed.
     pub note: String,
+    /// Whether the item passed only because it is lenient, and would fail with `--strict`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_excused: bool,
     /// A short label for the cause of the failure. Items that failed for the same reason have the
     /// same label.
     #[serde(default, skip_serializing_if = "ItemCause::is_none")]
@@ -84,6 +87,7 @@ impl ItemResult {
             weak: false,
             time_s: 0.0,
             note: String::new(),
+            is_excused: false,
             cause: ItemCause::None,
             kind: String::new(),
             mismatches: Vec::new(),

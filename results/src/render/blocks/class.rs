@@ -23,6 +23,7 @@ pub(in crate::render) fn remarks(class: &ClassDocument, limit: usize) -> Vec<Blo
     let mut blocks = Vec::from_iter(class.roster_notes().into_iter().map(Block::Paragraph));
     blocks.extend(mistakes(class, limit).into_iter().take(limit));
     blocks.extend(undecided(class, limit));
+    blocks.extend(excused(class, limit));
     blocks
 }
 
@@ -92,6 +93,30 @@ fn mistake(group: &FailureGroup<'_>, limit: usize) -> Block {
         title: Span::new(Tone::Strong, title),
         paragraphs: vec![affected, format!("{name}: {note}").into()],
     })
+}
+
+/// Returns a section with up to `limit` submissions that have passed an item only by leniency.
+pub(in crate::render) fn excused(class: &ClassDocument, limit: usize) -> Option<Block> {
+    let mut paragraphs = Vec::new();
+    for submission in &class.submissions {
+        let mut items = submission.grade.leaves();
+        items.retain(|item| item.is_excused);
+        if !items.is_empty() {
+            let ids = format_truncated_list(items.iter().map(|item| item.id.clone()), MAX_ITEMS);
+            let mut text = Text::from(name_span(submission));
+            text.push(format!(": {ids}"));
+            paragraphs.push(text);
+        }
+    }
+    if paragraphs.is_empty() {
+        return None;
+    }
+
+    let count = pluralize(paragraphs.len(), "submission");
+    paragraphs.truncate(limit);
+    paragraphs.push("These items would not pass with --strict. Each page has the reason.".into());
+    let title = Span::new(Tone::Warning, format!("Passed with warnings: {count}"));
+    Some(Block::Section(Section { title, paragraphs }))
 }
 
 /// Returns a section for each remedy, with up to `limit` submissions that have undecided items.

@@ -11,7 +11,7 @@ use super::layout::{LinkBase, about_line, page, verdict_bar};
 use super::table::{Controls, table, table_script};
 use crate::document::ClassDocument;
 use crate::render::blocks::Block;
-use crate::render::blocks::class::{mistakes, submission_table, undecided};
+use crate::render::blocks::class::{excused, mistakes, submission_table, undecided};
 
 /// The number of equal ranges in the histogram. A perfect score has an extra bar.
 const HISTOGRAM_RANGES: u64 = 10;
@@ -53,6 +53,7 @@ pub fn class_page(class: &ClassDocument, links: &LinkBase) -> String {
                             (render(rare))
                         }
                     }
+                    (render(excused(class, usize::MAX).as_slice()))
                     (pass_rates(class))
                 }
             }
