@@ -146,8 +146,8 @@ impl Grader<'_> {
             .retain(|(_, earlier)| earlier.run_dir != run.run_dir);
     }
 
-    /// Executes a run. Falls back to the fair schedule, and says so in `fallback`, if this machine cannot
-    /// explore, or if exploration fails a lenient run. A failure that remains is not a race.
+    /// Executes a run. Falls back to the fair schedule, and says so in `fallback`, if this machine
+    /// cannot explore, or if exploration fails a lenient run. A failure that remains is not a race.
     async fn run_with_fallback(
         &mut self,
         mut request: RunRequest,

@@ -249,7 +249,8 @@ impl Monitor for PerKindMonitor {
             .into_result(AVAILABILITY, pass_summary, evidence)
             .with_stat("ok_share", self.all.completed_fraction());
 
-        let maelstrom_passes = self.is_maelstrom_workload
+        let maelstrom_passes = !result.anomalies.is_empty()
+            && self.is_maelstrom_workload
             && self.rule.threshold < 1.0
             && self.meets_lenient_threshold();
         if maelstrom_passes {
