@@ -13,9 +13,9 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::{self, Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
-use axum::response::{Html, IntoResponse, Response};
+use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::get;
-use results::render::{Dashboard, DashboardQuery, Navigation, notice_page};
+use results::render::{Dashboard, DashboardQuery, HtmlPage, Navigation};
 use results::store::{Index, IndexError};
 
 use crate::program::Settings;
@@ -29,8 +29,7 @@ const REFUSAL: &str =
 /// The response to an authorized request.
 struct Page {
     status: StatusCode,
-    /// The complete page, except for the navigation bar.
-    html: String,
+    html: HtmlPage,
     navigation: Navigation,
 }
 
@@ -39,7 +38,7 @@ impl Page {
     fn notice(status: StatusCode, title: &str, text: &str) -> Self {
         Self {
             status,
-            html: notice_page(title, text),
+            html: HtmlPage::notice(title, text),
             navigation: Navigation::default(),
         }
     }
@@ -72,9 +71,16 @@ async fn handle_request(
     if !matches!(host_name(&headers), Some("127.0.0.1" | "localhost")) {
         return StatusCode::FORBIDDEN.into_response();
     }
-    let Some(path) = path.as_ref().and_then(|path| token.strip_from(path)) else {
+    let full_path = path.map(|path| path.0).unwrap_or_default();
+    let Some(path) = token.strip_from(&full_path) else {
         return (StatusCode::FORBIDDEN, REFUSAL).into_response();
     };
+
+    // The relative links of the front page need its final slash.
+    let front_page = token.front_page();
+    if !full_path.contains('/') {
+        return Redirect::to(&front_page).into_response();
+    }
 
     let path = path.to_owned();
     let render = move || match path.as_str() {
@@ -88,11 +94,13 @@ async fn handle_request(
 
     if page.navigation.related.is_empty() {
         page.navigation.related = vec![
-            link("Runs", "/?view=runs"),
-            link("Campaigns and classes", "/?view=results"),
+            link("Runs", "?view=runs"),
+            link("Campaigns and classes", "?view=results"),
         ];
     }
-    let html = token.add_to_links(&page.navigation.add_to(&page.html));
+    let html = page
+        .html
+        .render_with_navigation(&page.navigation, &front_page);
     (page.status, Html(html)).into_response()
 }
 
@@ -123,7 +131,7 @@ fn render_dashboard(live: &Arc<LiveIndex>, query: &DashboardQuery) -> Page {
         .any(|batch| batch.progress.is_some());
     Page {
         status: StatusCode::OK,
-        html: dashboard.render(),
+        html: dashboard.to_page(),
         navigation: Navigation {
             is_live: !is_current || has_running_batch,
             ..Navigation::default()

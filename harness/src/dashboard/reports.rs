@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 use axum::http::StatusCode;
 use results::campaign::CampaignDir;
 use results::outcome::{CLASS_FILE, CommandOutcome, GRADE_FILE, ResultDocument, STAFF_REPORT_FILE};
-use results::render::{DashboardQuery, LinkBase, Navigation, notice_page, staff_grade_page};
+use results::render::{DashboardQuery, HtmlPage, LinkBase, Navigation, staff_grade_page};
 use results::run_dir::{DirLock, REPORT_FILE, RunDirError};
 
 use super::{Page, link};
 use crate::program::Settings;
-use crate::run::report::render_html;
+use crate::run::report::report_page;
 
 /// Renders the page at the URL path `path`, which must lead to a report inside `root`.
 pub(super) fn render(root: &Path, path: &str, settings: &Settings) -> Page {
@@ -43,7 +43,7 @@ pub(super) fn render(root: &Path, path: &str, settings: &Settings) -> Page {
             None => return not_found(),
         },
         Err(error) => {
-            let html = notice_page("This result is damaged", &error.to_string());
+            let html = HtmlPage::notice("This result is damaged", &error.to_string());
             (StatusCode::UNPROCESSABLE_ENTITY, html)
         }
     };
@@ -90,11 +90,11 @@ fn render_outcome(
     outcome: &CommandOutcome,
     is_staff: bool,
     settings: &Settings,
-) -> Result<String, RunDirError> {
+) -> Result<HtmlPage, RunDirError> {
     let base = LinkBase::default();
     match &outcome.document {
         ResultDocument::Grade(grade) if is_staff => Ok(staff_grade_page(grade, &base)),
-        _ => render_html(outcome, &base, settings),
+        _ => report_page(outcome, &base, settings),
     }
 }
 
@@ -112,7 +112,7 @@ fn trail(root: &Path, dir: &Path) -> Vec<(String, String)> {
 /// Returns the link to `dir` if it is a class, a grade or a campaign inside `root`.
 fn link_to_batch(root: &Path, dir: &Path) -> Option<(String, String)> {
     let relative = dir.strip_prefix(root).ok()?;
-    let url = |file: &str| LinkBase::new("/").url(relative.join(file));
+    let url = |file: &str| LinkBase::new(relative).url(file);
 
     if dir.join(CLASS_FILE).is_file() {
         return Some(link("Class", &url(REPORT_FILE)));
@@ -147,10 +147,11 @@ fn related_pages(root: &Path, outcome: &CommandOutcome, is_staff: bool) -> Vec<(
             vec![runs, link("History", &history_url)]
         }
         ResultDocument::Grade(grade) if grade.has_staff_page() => {
+            let links = LinkBase::new(relative);
             if is_staff {
-                vec![runs, link("Student view", REPORT_FILE)]
+                vec![runs, link("Student view", &links.url(REPORT_FILE))]
             } else {
-                vec![link("Staff view", STAFF_REPORT_FILE)]
+                vec![link("Staff view", &links.url(STAFF_REPORT_FILE))]
             }
         }
         ResultDocument::Grade(_) | ResultDocument::Class(_) => vec![runs],
@@ -158,7 +159,7 @@ fn related_pages(root: &Path, outcome: &CommandOutcome, is_staff: bool) -> Vec<(
 }
 
 /// Renders what a campaign recorded about the run in `dir`, whose own files are gone.
-fn describe_recorded_run(root: &Path, dir: &Path) -> Option<String> {
+fn describe_recorded_run(root: &Path, dir: &Path) -> Option<HtmlPage> {
     let campaign = dir.ancestors().nth(2)?;
     if !campaign.starts_with(root) {
         return None;
@@ -176,5 +177,5 @@ fn describe_recorded_run(root: &Path, dir: &Path) -> Option<String> {
         cell.label()
     );
     let text = format!("{} The files of this run were not kept.", run.summary);
-    Some(notice_page(&title, &text))
+    Some(HtmlPage::notice(&title, &text))
 }

@@ -30,12 +30,4 @@ impl Token {
         let is_correct = blake3::hash(given.as_bytes()) == blake3::hash(self.0.as_bytes());
         is_correct.then_some(rest)
     }
-
-    /// Adds the token to the absolute links and forms of a page. Data never matches, because its
-    /// quotes are escaped.
-    pub(super) fn add_to_links(&self, page: &str) -> String {
-        let front_page = self.front_page();
-        page.replace(" href=\"/", &format!(" href=\"{front_page}"))
-            .replace(" action=\"/", &format!(" action=\"{front_page}"))
-    }
 }

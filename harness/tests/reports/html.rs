@@ -187,6 +187,9 @@ fn server_refuses_requests_without_its_token() {
             assert!(!response.contains(&server.with_token("")), "{attempt}");
         }
     }
+
+    let redirect = format!("location: {}", server.with_token("/"));
+    assert!(server.get("").contains(&redirect));
 }
 
 #[test]

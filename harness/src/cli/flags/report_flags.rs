@@ -21,7 +21,7 @@ use crate::cli::output::{Output, cannot_create, write_file};
 use crate::grade::exit_code;
 use crate::program::Settings;
 use crate::program::fingerprint::record_output;
-use crate::run::report::{render_html, save_grade, save_html};
+use crate::run::report::{report_page, save_grade, save_html};
 
 /// GitHub's size limit for a step summary. A larger summary is rejected entirely.
 const MAX_SUMMARY_BYTES: u64 = 1 << 20;
@@ -328,8 +328,8 @@ fn write_html(
     outcome: &CommandOutcome,
     settings: &Settings,
 ) -> Result<(), FatalError> {
-    let page = render_html(outcome, &link_base(file, &outcome.dir), settings)?;
-    write_report(file, page)
+    let page = report_page(outcome, &link_base(file, &outcome.dir), settings)?;
+    write_report(file, page.render())
 }
 
 /// Writes a Gradescope file to `path`. For a class, `path` is a directory with one file for each

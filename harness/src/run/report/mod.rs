@@ -11,7 +11,7 @@ use checker::report::{Anomaly, Verdict};
 use results::campaign::CampaignDir;
 use results::document::{CheckDocument, GradeDocument};
 use results::outcome::{CommandOutcome, ResultDocument, STAFF_REPORT_FILE, write_grade_file};
-use results::render::{self, LinkBase};
+use results::render::{self, HtmlPage, LinkBase};
 use results::run_dir::{REPORT_FILE, RunDirError, has_recording, write_atomically};
 use results::trace::{Op, Trace};
 use results::{RunDir, VerdictDocument};
@@ -26,16 +26,16 @@ const MAX_ANOMALIES: usize = 20;
 /// Maximum number of operations of one violation in a history report. The last ones are kept.
 const MAX_OPS_PER_ANOMALY: usize = CONTEXT_OPS / 10;
 
-/// Renders the HTML report for an outcome.
+/// Returns the HTML report for an outcome.
 ///
 /// # Errors
 ///
 /// Fails if a run's journal exists but cannot be read.
-pub fn render_html(
+pub fn report_page(
     outcome: &CommandOutcome,
     links: &LinkBase,
     settings: &Settings,
-) -> Result<String, RunDirError> {
+) -> Result<HtmlPage, RunDirError> {
     Ok(match &outcome.document {
         ResultDocument::Run(run) => {
             render::run_page(run, &load_trace(&outcome.dir, run, settings)?)
@@ -68,14 +68,14 @@ pub fn save_html(outcome: &CommandOutcome, settings: &Settings) -> Result<(), Ru
     }
 
     let links = LinkBase::default().with_saved_files(&outcome.dir);
-    let page = render_html(outcome, &links, settings)?;
+    let page = report_page(outcome, &links, settings)?.render();
     write_atomically(&outcome.dir.join(REPORT_FILE), page.as_bytes())
 }
 
 /// Writes the complete report of a grade, with links to the reports of runs that exist.
 pub(crate) fn save_staff_page(dir: &Path, grade: &GradeDocument) -> Result<(), RunDirError> {
     let page = render::staff_grade_page(grade, &LinkBase::default().with_saved_files(dir));
-    write_atomically(&dir.join(STAFF_REPORT_FILE), page.as_bytes())
+    write_atomically(&dir.join(STAFF_REPORT_FILE), page.render().as_bytes())
 }
 
 /// Writes a grade document, its HTML report, and the HTML reports of its failed runs.
@@ -169,7 +169,7 @@ pub fn render_history_html(
     if let Some(model) = model {
         linearization::annotate(&mut trace, history, model);
     }
-    render::history_page(check, Some(&trace))
+    render::history_page(check, Some(&trace)).render()
 }
 
 /// Adds the operations of `anomalies` to the trace, and those near the first anomaly.

@@ -9,7 +9,8 @@ use checker::formatting::pluralize;
 use maud::{Markup, html};
 
 use super::blocks::render_blocks;
-use super::layout::{LinkBase, headline, page, render_code_spans, split_first_sentence};
+use super::layout::{LinkBase, headline, render_code_spans, split_first_sentence};
+use super::page::HtmlPage;
 use super::table::{Cell, table_script, titled_table};
 use crate::campaign::{CampaignDocument, CellResult, Changes, Records};
 use crate::render::blocks::campaign::blocks;
@@ -25,7 +26,7 @@ pub fn campaign_page(
     records: &Records,
     changes: Option<&Changes>,
     links: &LinkBase,
-) -> String {
+) -> HtmlPage {
     let mut programs = BTreeSet::new();
     for result in &campaign.cells {
         programs.insert(result.cell.program.as_str());
@@ -52,7 +53,7 @@ pub fn campaign_page(
         (table_script())
     };
     let title = format!("{}: {}", campaign.verdict.label(), campaign.name);
-    page(&title, &body)
+    HtmlPage::new(title, body)
 }
 
 /// Renders the number of runs with each outcome, as a row of large numbers.

@@ -7,7 +7,8 @@ use maud::{Markup, html};
 
 use super::blocks::{render_blocks, render_rows};
 use super::chart::{BLUE, Bar, BarChart};
-use super::layout::{LinkBase, about_line, page, verdict_bar};
+use super::layout::{LinkBase, about_line, verdict_bar};
+use super::page::HtmlPage;
 use super::table::{Controls, table, table_script};
 use crate::document::ClassDocument;
 use crate::render::blocks::Block;
@@ -20,7 +21,7 @@ const MAX_UNFOLDED_MISTAKES: usize = 4;
 
 /// Renders the HTML report of a class. It is for the staff, so it includes hidden items.
 #[must_use]
-pub fn class_page(class: &ClassDocument, links: &LinkBase) -> String {
+pub fn class_page(class: &ClassDocument, links: &LinkBase) -> HtmlPage {
     let render = |blocks: &[Block]| render_blocks(blocks, links);
     let ids: Vec<&str> = class.item_ids().collect();
     let scores = submission_table(class, &ids);
@@ -61,7 +62,7 @@ pub fn class_page(class: &ClassDocument, links: &LinkBase) -> String {
         }
         (table_script())
     };
-    page(&format!("{}: class results", class.suite), &body)
+    HtmlPage::new(format!("{}: class results", class.suite), body)
 }
 
 fn max_points(class: &ClassDocument) -> u32 {

@@ -8,7 +8,8 @@ use maud::{Markup, html};
 
 use super::blocks::render_rows;
 use super::item_evidence::item_evidence;
-use super::layout::{LinkBase, command_block, headline, page, render_code_spans, verdict_bar};
+use super::layout::{LinkBase, command_block, headline, render_code_spans, verdict_bar};
+use super::page::HtmlPage;
 use super::run::uncaught_notice;
 use super::table::{Cell, Controls, table};
 use crate::document::{GradeDocument, ItemCause, ItemResult, VerdictDocument};
@@ -26,7 +27,7 @@ pub fn student_grade_page(
     grade: &GradeDocument,
     links: &LinkBase,
     read_trace: &dyn Fn(&VerdictDocument) -> Option<Trace>,
-) -> String {
+) -> HtmlPage {
     let notice = grade.has_hidden_items().then_some(
         "This score covers only the visible items. The suite also has hidden items, which are not \
          shown.",
@@ -41,7 +42,7 @@ pub fn student_grade_page(
 
 /// Renders the report with all items. It links to the runs instead of drawing them.
 #[must_use]
-pub fn staff_grade_page(grade: &GradeDocument, links: &LinkBase) -> String {
+pub fn staff_grade_page(grade: &GradeDocument, links: &LinkBase) -> HtmlPage {
     let notice = "This page is for the staff. Give students report.html instead.";
     let page = GradePage {
         grade,
@@ -59,7 +60,7 @@ struct GradePage<'a> {
 }
 
 impl GradePage<'_> {
-    fn render(&self, notice: Option<&str>) -> String {
+    fn render(&self, notice: Option<&str>) -> HtmlPage {
         let grade = self.grade;
         let score = describe_score(grade);
         let about = [
@@ -82,7 +83,7 @@ impl GradePage<'_> {
                 (self.rerun_section())
             }
         };
-        page(&format!("{}: {score}", grade.suite), &body)
+        HtmlPage::new(format!("{}: {score}", grade.suite), body)
     }
 
     /// Renders the score table. A reader who has the runs gets a column with links to them.

@@ -5,7 +5,8 @@ use checker::formatting::pluralize;
 use maud::{Markup, html};
 
 use super::cycle::{is_cycle, render_cycle};
-use super::layout::{badge, headline, page, render_code_spans, split_first_sentence};
+use super::layout::{badge, headline, render_code_spans, split_first_sentence};
+use super::page::HtmlPage;
 use super::performance::render_performance;
 use super::table::{Cell, Controls, table};
 use super::viewer::render_viewer;
@@ -34,7 +35,7 @@ const MAX_INTRO_CHARS: usize = 400;
 /// `trace` is given, the interactive viewer and the plots. Apart from those, the page is at most
 /// 200 kB regardless of the size of the history or its values.
 #[must_use]
-pub fn history_page(check: &CheckDocument, trace: Option<&Trace>) -> String {
+pub fn history_page(check: &CheckDocument, trace: Option<&Trace>) -> HtmlPage {
     // Limit the size after escaping, which can expand a string sixfold (`"` becomes `&quot;`).
     let mut explanation = render_explanation(check, MAX_OBJECTS);
     if explanation.0.len() > MAX_EXPLANATION_BYTES {
@@ -63,7 +64,7 @@ pub fn history_page(check: &CheckDocument, trace: Option<&Trace>) -> String {
         }
     };
     let file = escape_and_truncate_middle(&check.file, MAX_TITLE_CHARS);
-    page(&format!("{}: {file}", check.verdict.label()), &body)
+    HtmlPage::new(format!("{}: {file}", check.verdict.label()), body)
 }
 
 /// Renders at most `limit` violations, followed by the undecided objects and the consistency

@@ -1,21 +1,14 @@
-//! The elements that all pages share: the HTML skeleton, headline, commands, links and navigation.
+//! The elements that all pages share: the headline, commands and links.
 
 use std::path::{Path, PathBuf};
 
 use checker::Verdict;
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{Markup, html};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use crate::quote::{escape_and_truncate_end, escape_and_truncate_middle, escape_control};
 use crate::run_dir::REPORT_FILE;
 
-const STYLE: &str = include_str!("page.css");
-/// Blocks all external resources, even if program output manages to inject markup.
-const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; \
-    script-src 'unsafe-inline'; img-src data:; form-action 'self'";
-/// Reloads the page every few seconds, unless the reader is filling in a form.
-const RELOAD_SCRIPT: &str =
-    "setInterval(() => document.activeElement.matches('input, select') || location.reload(), 3000)";
 const PATH_ENCODE_SET: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'/')
     .remove(b'.')
@@ -72,76 +65,6 @@ impl LinkBase {
 /// Percent-encodes a path or a query value.
 pub(super) fn encode(text: &str) -> String {
     utf8_percent_encode(text, PATH_ENCODE_SET).to_string()
-}
-
-/// The bar that `splitbrain serve` adds to the top of a page. Saved reports have none, because they
-/// are often sent to someone on their own.
-#[derive(Debug, Clone, Default)]
-pub struct Navigation {
-    /// The label and the URL of each enclosing page, outermost first.
-    pub trail: Vec<(String, String)>,
-    /// The label and the URL of related pages.
-    pub related: Vec<(String, String)>,
-    /// Whether the result is still being written, so that the page should reload itself.
-    pub is_live: bool,
-}
-
-impl Navigation {
-    /// Inserts the bar into a page that this module's siblings rendered.
-    #[must_use]
-    pub fn add_to(&self, page: &str) -> String {
-        let bar = html! {
-            nav.bar aria-label="Site" data-live[self.is_live] {
-                span.trail {
-                    a href="/" { b { "Splitbrain" } }
-                    (navigation_links(&self.trail))
-                }
-                span { (navigation_links(&self.related)) }
-            }
-            @if self.is_live { script { (PreEscaped(RELOAD_SCRIPT)) } }
-        };
-
-        // Everything before the tag is a constant or escaped.
-        page.replacen("<main>", &format!("{}<main>", bar.into_string()), 1)
-    }
-}
-
-/// Renders a link for each label and URL.
-fn navigation_links(links: &[(String, String)]) -> Markup {
-    const MAX_LABEL_CHARS: usize = 40;
-    html! {
-        @for (label, url) in links {
-            a href=(url) { (escape_and_truncate_middle(label, MAX_LABEL_CHARS)) }
-        }
-    }
-}
-
-/// Renders a page that explains why a result cannot be shown.
-#[must_use]
-pub fn notice_page(title: &str, text: &str) -> String {
-    page(
-        title,
-        &html! { div.text { h1 { (title) } p { (render_code_spans(text)) } } },
-    )
-}
-
-/// Wraps `body` in a complete HTML document.
-pub(super) fn page(title: &str, body: &Markup) -> String {
-    let page = html! {
-        (DOCTYPE)
-        html lang="en" {
-            head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
-                meta http-equiv="Content-Security-Policy" content=(CONTENT_SECURITY_POLICY);
-                link rel="icon" href="data:,";
-                title { (title) }
-                style { (PreEscaped(STYLE)) }
-            }
-            body { main { (body) } }
-        }
-    };
-    page.into_string()
 }
 
 /// Renders the page header: a line of metadata from `about`, such as the workload and seed, then

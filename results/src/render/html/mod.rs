@@ -1,6 +1,6 @@
 //! HTML reports. Each is a single self-contained file.
 //!
-//! - `layout`, `blocks`, `table`, `chart`: the elements that all pages share.
+//! - `page`, `layout`, `blocks`, `table`, `chart`: the elements that all pages share.
 //! - `run`, `history`, `grade`, `class`, `campaign`: one module per kind of report.
 //! - `dashboard`: the pages of `splitbrain serve` that list results.
 //! - `performance`: the latency and throughput plots.
@@ -18,6 +18,7 @@ mod grade;
 mod history;
 mod item_evidence;
 mod layout;
+mod page;
 mod performance;
 mod run;
 mod sequence;
@@ -29,5 +30,6 @@ pub use class::class_page;
 pub use dashboard::{Dashboard, DashboardQuery};
 pub use grade::{staff_grade_page, student_grade_page};
 pub use history::history_page;
-pub use layout::{LinkBase, Navigation, notice_page};
+pub use layout::LinkBase;
+pub use page::{HtmlPage, Navigation};
 pub use run::run_page;

@@ -7,7 +7,8 @@ use checker::report::CheckResult;
 use maud::{Markup, html};
 
 use super::cycle::{is_cycle, render_cycle};
-use super::layout::{badge, command_block, headline, log_block, page, render_code_spans};
+use super::layout::{badge, command_block, headline, log_block, render_code_spans};
+use super::page::HtmlPage;
 use super::performance::render_performance;
 use super::sequence::render_whole_run;
 use super::table::{Cell, Controls, table};
@@ -21,7 +22,7 @@ use crate::trace::Trace;
 /// Renders the HTML report of a run. A failed run opens at its evidence, and a passing one at its
 /// plots.
 #[must_use]
-pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
+pub fn run_page(run: &VerdictDocument, trace: &Trace) -> HtmlPage {
     let seed = format!("seed {}", crate::seed::display(&run.seed));
     let about = [
         run.workload.clone(),
@@ -76,9 +77,9 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> String {
             div.screen { (header) (render_viewer(trace)) } (details)
         }
     };
-    page(
-        &format!("{}: {}, {seed}", run.verdict.label(), run.workload),
-        &body,
+    HtmlPage::new(
+        format!("{}: {}, {seed}", run.verdict.label(), run.workload),
+        body,
     )
 }
 

@@ -23,7 +23,7 @@ pub(super) fn format_time(time_ms: i64, format: &str) -> String {
 }
 
 fn batch_url(batch: &IndexedBatch) -> String {
-    let links = LinkBase::new("/");
+    let links = LinkBase::default();
     match batch.kind {
         BatchKind::Grade => links.url(Path::new(&batch.path).join(STAFF_REPORT_FILE)),
         _ => links.report_url(&batch.path),
@@ -127,7 +127,7 @@ pub(super) fn run_row(run: &IndexedRun) -> Vec<Cell> {
     let name = html! {
         @if run.seed.is_empty() { (escape_and_truncate_middle(&run.path, 36)) }
         @else {
-            a href=(LinkBase::new("/").report_url(&run.path)) {
+            a href=(LinkBase::default().report_url(&run.path)) {
                 (escape_and_truncate_middle(&run.workload, 28))
                 ", seed " (crate::seed::display(&run.seed))
             }

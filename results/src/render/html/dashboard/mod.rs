@@ -11,7 +11,7 @@ use checker::formatting::pluralize;
 use maud::{Markup, html};
 
 use super::chart::{Bar, BarChart, verdict_colour};
-use super::layout::page;
+use super::page::HtmlPage;
 use super::table::{Controls, table, table_script};
 use crate::store::{BatchKind, IndexedBatch, IndexedNames, RunPage, SortKey};
 use entries::{batch_table, campaign_card, format_time, run_row};
@@ -43,9 +43,9 @@ pub struct Dashboard {
 }
 
 impl Dashboard {
-    /// Renders the page.
+    /// Returns the page. Its links are relative to the server's front page.
     #[must_use]
-    pub fn render(&self) -> String {
+    pub fn to_page(&self) -> HtmlPage {
         let query = &self.query;
         let body = html! {
             div.text.broad {
@@ -70,7 +70,7 @@ impl Dashboard {
             }
             (table_script())
         };
-        page("Splitbrain", &body)
+        HtmlPage::new("Splitbrain", body)
     }
 
     fn overview(&self) -> Markup {
@@ -94,7 +94,7 @@ impl Dashboard {
                 (batch_table(self.batches.iter().take(MAX_RECENT), Controls::Sort))
             }
             @if self.batches.len() > MAX_RECENT {
-                p { a href="/?view=results" { "Show all " (self.batches.len()) } }
+                p { a href="?view=results" { "Show all " (self.batches.len()) } }
             }
             h2 { "Runs" }
             (self.run_list())
@@ -212,7 +212,7 @@ impl Dashboard {
     fn filter_form(&self) -> Markup {
         let query = &self.query;
         html! {
-            form.filters action="/" role="search" {
+            form.filters role="search" {
                 input type="hidden" name="view" value="runs";
                 input type="hidden" name="verdict" value=(query.verdict);
                 input type="hidden" name="within" value=(query.within);

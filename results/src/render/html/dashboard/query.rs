@@ -31,13 +31,13 @@ impl DashboardQuery {
     /// Returns the URL of the list of the runs below the directory `path`.
     #[must_use]
     pub fn runs_url(path: &str) -> String {
-        format!("/?view=runs&within={}", encode(path))
+        format!("?view=runs&within={}", encode(path))
     }
 
     /// Returns the URL of the history of the campaign `name`.
     #[must_use]
     pub fn history_url(name: &str) -> String {
-        format!("/?campaign={}", encode(name))
+        format!("?campaign={}", encode(name))
     }
 
     /// Returns the filter for the runs on this page.
@@ -60,7 +60,7 @@ impl DashboardQuery {
 
     /// Returns the URL of a page of the runs that match this query.
     pub(super) fn page_url(&self, page: u32) -> String {
-        let mut url = "/?view=runs".to_owned();
+        let mut url = "?view=runs".to_owned();
         for (name, text) in [
             ("q", &self.q),
             ("verdict", &self.verdict),

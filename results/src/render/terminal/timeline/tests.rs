@@ -205,6 +205,7 @@ fn page(ops: Vec<WitnessOp>, text: &str) -> String {
         },
         None,
     )
+    .render()
 }
 
 #[test]
