@@ -14,16 +14,31 @@ pub(crate) enum SignalAction {
     },
 }
 
+/// A signal handler as the program passed it to `rt_sigaction`.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct RawHandler {
+    /// The kernel's `struct sigaction`.
+    pub(crate) bytes: [u8; 32],
+    /// Whether the handler runs only once (`SA_RESETHAND`).
+    pub(crate) is_one_shot: bool,
+}
+
 /// The highest signal number.
 const MAX_SIGNAL: usize = 64;
 
 /// The signal dispositions of a process.
 #[derive(Debug, Clone)]
-pub(crate) struct SignalActions([SignalAction; MAX_SIGNAL]);
+pub(crate) struct SignalActions {
+    actions: [SignalAction; MAX_SIGNAL],
+    segv_handler: Option<RawHandler>,
+}
 
 impl Default for SignalActions {
     fn default() -> Self {
-        Self([SignalAction::Default; MAX_SIGNAL])
+        Self {
+            actions: [SignalAction::Default; MAX_SIGNAL],
+            segv_handler: None,
+        }
     }
 }
 
@@ -53,18 +68,35 @@ impl SignalActions {
         if let Some(slot) = index(signal)
             && !is_uncatchable(signal)
         {
-            self.0[slot] = action;
+            self.actions[slot] = action;
         }
     }
 
     /// Returns the disposition of a signal.
     pub(crate) fn get(&self, signal: i32) -> SignalAction {
-        index(signal).map_or(SignalAction::Default, |slot| self.0[slot])
+        index(signal).map_or(SignalAction::Default, |slot| self.actions[slot])
+    }
+
+    /// Returns the handler that the program expects for its next `SIGSEGV`.
+    pub(crate) fn segv_handler(&self) -> Option<RawHandler> {
+        self.segv_handler
+    }
+
+    pub(crate) fn set_segv_handler(&mut self, handler: Option<RawHandler>) {
+        self.segv_handler = handler;
+    }
+
+    /// Records that the program is about to receive `signal`.
+    pub(crate) fn on_delivery(&mut self, signal: i32) {
+        if signal == libc::SIGSEGV {
+            self.segv_handler.take_if(|handler| handler.is_one_shot);
+        }
     }
 
     /// Resets handled signals to the default action, as `execve` does. Ignored ones stay ignored.
     pub(crate) fn on_exec(&mut self) {
-        for action in &mut self.0 {
+        self.segv_handler = None;
+        for action in &mut self.actions {
             if let SignalAction::Handler { .. } = action {
                 *action = SignalAction::Default;
             }

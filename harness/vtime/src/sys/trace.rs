@@ -17,6 +17,7 @@ use crate::command::ExitStatus;
 pub(crate) type Tid = pid_t;
 
 const PTRACE_GETSIGMASK: u32 = 0x420a;
+const PTRACE_SETSIGMASK: u32 = 0x420b;
 const UNUSED: usize = 0;
 const OPTIONS: c_int = libc::PTRACE_O_TRACESYSGOOD
     | libc::PTRACE_O_TRACECLONE
@@ -92,6 +93,12 @@ pub(crate) fn signal_mask(tid: Tid) -> u64 {
     // SAFETY: `mask` is writable for the given 8 bytes.
     let _result = unsafe { ptrace(PTRACE_GETSIGMASK, tid, 8, (&raw mut mask) as usize) };
     mask
+}
+
+/// Sets the signal mask of a stopped tracee.
+pub(crate) fn set_signal_mask(tid: Tid, mask: u64) {
+    // SAFETY: `mask` is readable for the given 8 bytes.
+    let _result = unsafe { ptrace(PTRACE_SETSIGMASK, tid, 8, (&raw const mask) as usize) };
 }
 
 /// Returns the mask of signals that are pending for a thread or its process.

@@ -96,6 +96,11 @@ fn siginfo_identifies_sender() {
 }
 
 #[test]
+fn segv_handler_survives_an_emulated_instruction() {
+    assert_conforms("segv");
+}
+
+#[test]
 fn timers_count_overruns() {
     assert_conforms("overruns");
 }

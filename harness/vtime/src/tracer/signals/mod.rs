@@ -1,6 +1,7 @@
 //! Signal delivery and its effect on blocked threads.
 
 pub(super) mod routing;
+mod segv;
 pub(super) mod siginfo;
 
 use std::ops::RangeInclusive;
@@ -73,6 +74,9 @@ impl World {
             self.on_fatal_signal(id, signal);
         } else {
             self.revoke_pass(id, signal);
+            self.thread_process_mut(id)
+                .signal_actions
+                .on_delivery(signal);
             self.thread_mut(id).signals.set_pending(signal);
             self.resume_thread(id);
         }
@@ -97,6 +101,7 @@ impl World {
 
         if let Some(registers) = &updated {
             arch::set_registers(tid, registers);
+            self.restore_segv_handler(id);
         }
         updated.is_some()
     }

@@ -1,11 +1,11 @@
 //! System calls that send signals, wait for signals and set signal dispositions.
 
 use super::{Syscall, SyscallAction, blocked, fail_with, process_groups, procfs, wait};
-use crate::model::signals::SignalAction;
+use crate::model::signals::{RawHandler, SignalAction};
 use crate::sys::trace::{Tid, pending_signals, signal_mask};
 use crate::tracer::World;
 use crate::tracer::fields::read_u64;
-use crate::tracer::signals::{ALL_SIGNALS, routing};
+use crate::tracer::signals::routing;
 use crate::tracer::state::{Fixups, ProcessId, SiginfoLocation, WaitReason};
 
 const DEFAULT: u64 = libc::SIG_DFL as u64;
@@ -200,10 +200,9 @@ fn record_sigaction(world: &mut World, call: &Syscall) {
     // The first two fields of the kernel's `struct sigaction`, which differs from libc's.
     const HANDLER_OFFSET: usize = 0;
     const FLAGS_OFFSET: usize = 8;
-    const PREFIX_BYTES: usize = 16;
 
     let address = call.args[1];
-    let Some(bytes) = call.memory.read_array::<PREFIX_BYTES>(address) else {
+    let Some(bytes) = call.memory.read_array::<32>(address) else {
         return;
     };
 
@@ -218,9 +217,13 @@ fn record_sigaction(world: &mut World, call: &Syscall) {
     };
 
     let signal = call.int_arg(0);
-    if ALL_SIGNALS.contains(&signal) {
-        let process = world.thread_process_mut(call.thread);
-        process.signal_actions.set(signal, action);
+    let actions = &mut world.thread_process_mut(call.thread).signal_actions;
+    actions.set(signal, action);
+
+    if signal == libc::SIGSEGV {
+        let is_handler = matches!(action, SignalAction::Handler { .. });
+        let is_one_shot = flags & u64::from(libc::SA_RESETHAND.cast_unsigned()) != 0;
+        actions.set_segv_handler(is_handler.then_some(RawHandler { bytes, is_one_shot }));
     }
 }
 
