@@ -1,7 +1,7 @@
 //! Tests that `go test` and `cargo test` compile once, and run their tests with every seed.
 
-use support::require;
 use support::test_env::TestEnv;
+use support::{host, require};
 
 use super::{TEST, write_go_module};
 
@@ -142,6 +142,42 @@ fn failed_download_is_the_cause_for_every_program_that_needs_it() {
     }
 }
 
+/// Creates the directory `proxy`, which serves the module `example.test/dep`.
+fn write_go_proxy(env: &TestEnv) {
+    env.write(
+        "proxy/example.test/dep/@v/v1.0.0.mod",
+        "module example.test/dep",
+    );
+    env.write("example.test/dep@v1.0.0/dep.go", "package dep");
+    env.assert_succeeds(
+        "python3 -c 'import sys, zipfile; zipfile.ZipFile(sys.argv[1], \"w\").write(sys.argv[2])' \
+         proxy/example.test/dep/@v/v1.0.0.zip example.test/dep@v1.0.0/dep.go",
+    );
+}
+
+#[test]
+fn only_the_download_reads_a_mirror_in_a_directory() {
+    require!(host::full_sandbox());
+    let env = require!(TestEnv::with_tools(&["go"]));
+    write_go_proxy(&env);
+    env.write(
+        "class/amy/go.mod",
+        "module app\ngo 1.19\nrequire example.test/dep v1.0.0",
+    );
+    env.write(
+        "class/amy/echo.go",
+        "package main; import (`os`; _ `example.test/dep`)
+        func main() { _, err := os.ReadDir(os.Getenv(`GOPROXY`)[7:]); panic(err) }",
+    );
+
+    env.assert_prints(
+        "GOPROXY=file://$PWD/proxy GOSUMDB=off splitbrain grade gossip-glomers --item 1 \
+         --all class --env GOPROXY --env GOSUMDB",
+        1,
+        "panic: open",
+    );
+}
+
 #[test]
 fn modules_are_found_where_go_has_put_them() {
     let env = require!(TestEnv::with_tools(&["go"]));
@@ -153,15 +189,7 @@ fn modules_are_found_where_go_has_put_them() {
         "app/app_test.go",
         "package app; import (`testing`; _ `example.test/dep`); func TestA(*testing.T) {}",
     );
-    env.write(
-        "proxy/example.test/dep/@v/v1.0.0.mod",
-        "module example.test/dep",
-    );
-    env.write("example.test/dep@v1.0.0/dep.go", "package dep");
-    env.assert_succeeds(
-        "python3 -c 'import sys, zipfile; zipfile.ZipFile(sys.argv[1], \"w\").write(sys.argv[2])' \
-         proxy/example.test/dep/@v/v1.0.0.zip example.test/dep@v1.0.0/dep.go",
-    );
+    write_go_proxy(&env);
 
     env.assert_succeeds(&format!(
         "set -e; export GOENV=$PWD/go.env; unset GOPATH GOMODCACHE

@@ -26,7 +26,8 @@ pub(crate) fn find_excuse(error: &CommandError, output: &str) -> Option<String> 
         });
         return Some(format!(
             "the dependencies could not be downloaded: {cause}. If you use a proxy or a mirror, \
-             pass its variables with --env, as in --env GOPROXY.{advice}{own_error}"
+             pass its variables with --env, as in --env GOPROXY. Other local files need \
+             --sandbox-read.{advice}{own_error}"
         ));
     }
 

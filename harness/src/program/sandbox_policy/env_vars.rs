@@ -9,6 +9,7 @@ use std::env;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
+use percent_encoding::percent_decode_str;
 use sandbox::lookup;
 
 use crate::os::dir_entries;
@@ -109,6 +110,24 @@ pub(crate) fn passthrough_names(settings: &Settings) -> Vec<&str> {
         }
     }
     names
+}
+
+/// Returns the directories of the `file://` URLs in the variables of `--env`, such as a `GOPROXY`
+/// without a server. Only downloads may read them.
+pub(crate) fn local_mirrors(settings: &Settings) -> Vec<PathBuf> {
+    let mut dirs = Vec::new();
+    for name in passthrough_names(settings) {
+        let value = env::var(name).unwrap_or_default();
+        for url in value.split([',', '|', ' ']) {
+            if let Some(path) = url.strip_prefix("file://") {
+                dirs.push(PathBuf::from(
+                    &*percent_decode_str(path).decode_utf8_lossy(),
+                ));
+            }
+        }
+    }
+    dirs.retain(|dir| dir.is_absolute());
+    dirs
 }
 
 /// Passes on the user's choice of compiler, as if with `--env`. These variables are not in the

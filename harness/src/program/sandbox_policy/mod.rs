@@ -33,8 +33,8 @@ pub(crate) use aliases::{COMMAND_DIRS, command_dir, is_installed, is_system_path
 pub(crate) use disk::{BUILD_DISK_FACTOR, discard_large_dir, exceeded_disk_limit};
 pub(crate) use engine::plan::Trust;
 pub(crate) use env_vars::{
-    current_environment, input_variables, pass_compiler_variables, passthrough_names,
-    program_environment, recorded_environment,
+    current_environment, input_variables, local_mirrors, pass_compiler_variables,
+    passthrough_names, program_environment, recorded_environment,
 };
 pub(crate) use factory::SandboxFactory;
 pub(crate) use files::{

@@ -9,6 +9,7 @@ use std::process::Command;
 
 use sandbox::{Access, Sandbox, lookup};
 
+use super::env_vars::local_mirrors;
 use super::files::{add_node_packages, add_program, base_view, is_in_search_path};
 use super::work_root::work_root;
 use super::{cache_dir, state_dir};
@@ -62,6 +63,7 @@ impl WorkerAccess {
             add_node_packages(&mut view, &std::path::absolute(path)?, settings);
         }
         view.set_access(Access::Read, &settings.flags.sandbox_read);
+        view.set_access(Access::Read, local_mirrors(settings));
 
         for dir in &self.listed {
             view.show_names(dir);

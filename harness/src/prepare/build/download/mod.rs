@@ -27,7 +27,7 @@ use workloads::event::{BuildFailure, ExitStatus};
 use super::{
     BuildCommand, CommandError, CommandFailure, real_time, shell_program, wall_limit_of_command,
 };
-use crate::program::sandbox_policy::host_user;
+use crate::program::sandbox_policy::{host_user, local_mirrors};
 use crate::program::{Grant, Program, Settings};
 pub(crate) use go::{GoCaches, is_go_variable};
 use manifests::Manifests;
@@ -185,10 +185,11 @@ impl<'a> PendingBuild<'a> {
             handle.write(name, text.as_bytes())?;
         }
 
+        let mirrors = local_mirrors(self.settings).into_iter().map(Grant::Read);
         let program = Program {
             dir: Some(dir.clone()),
             env: certificate_vars().chain(download.env).collect(),
-            grants: download.grants,
+            grants: mirrors.chain(download.grants).collect(),
             ..shell_program(download.script, download.args)
         };
         let settings = if download.is_shared {

@@ -25,4 +25,4 @@ if test -n "$FOR_TESTS"; then
     go test -mod=mod -exec true "$@" ./tests >/dev/null
 fi
 
-! grep '^missing ' packages >&2 && touch complete
+! grep -m 1 '^missing ' packages >&2 && touch complete
