@@ -94,6 +94,7 @@ impl CampaignPlan {
             program: cell.program.name.clone(),
             workload: cell.options.workload.clone(),
             variant: cell.variant.clone(),
+            options_hash: cell.options_hash(),
             control: cell.control,
             planned: cell.planned_runs,
             max_failure_rate: cell.program.max_failure_rate.unwrap_or(0.0),

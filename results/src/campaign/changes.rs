@@ -97,8 +97,8 @@ struct RunCounts {
     is_unresolved: bool,
 }
 
-/// Returns the conclusive findings of a campaign, each with its runs.
-fn findings(campaign: &CampaignDocument) -> Vec<(Finding<'_>, &CellFailure)> {
+/// Returns the conclusive findings of a campaign, each with its cell and its runs.
+fn findings(campaign: &CampaignDocument) -> Vec<(Finding<'_>, &Cell, &CellFailure)> {
     let mut findings = Vec::new();
     for result in &campaign.cells {
         for failure in &result.failures {
@@ -110,7 +110,7 @@ fn findings(campaign: &CampaignDocument) -> Vec<(Finding<'_>, &CellFailure)> {
                 key: failure.key.without_location(),
                 cell: CellName::new(&result.cell),
             };
-            findings.push((finding, failure));
+            findings.push((finding, &result.cell, failure));
         }
     }
     findings
@@ -148,12 +148,17 @@ impl Records {
             .collect()
     }
 
-    /// Returns whether the plan of `earlier`, a run of a cell with this name, has passed.
-    fn has_passed(&self, earlier: &RunRecord, name: &CellName<'_>) -> bool {
-        // Only a baseline that fails has a record, and other runs start after one that passes.
-        let is_same = |run: &RunRecord| earlier.is_baseline || run.plan_hash == earlier.plan_hash;
+    /// Returns whether the plan of `earlier`, a run of `earlier_cell`, has passed.
+    fn has_passed(&self, earlier: &RunRecord, earlier_cell: &Cell) -> bool {
+        let name = CellName::new(earlier_cell);
         self.non_control_runs().any(|(cell, run)| {
-            run.verdict == Verdict::Valid && is_same(run) && CellName::new(cell) == *name
+            // Only a baseline that fails has a record, and other runs start after one that passes.
+            let is_same_plan = if earlier.is_baseline {
+                cell.options_hash == earlier_cell.options_hash
+            } else {
+                run.plan_hash == earlier.plan_hash
+            };
+            run.verdict == Verdict::Valid && is_same_plan && CellName::new(cell) == name
         })
     }
 }
@@ -166,14 +171,14 @@ impl Changes {
         let now = &CampaignDocument::from_records(current);
 
         let mut counts: BTreeMap<Finding<'_>, RunCounts> = BTreeMap::new();
-        for (finding, failure) in findings(before) {
+        for (finding, cell, failure) in findings(before) {
             let mut examples = previous.examples(failure);
-            let have_passed = examples.all(|run| current.has_passed(run, &finding.cell));
+            let have_passed = examples.all(|run| current.has_passed(run, cell));
             let runs = counts.entry(finding).or_default();
             runs.before += failure.runs;
             runs.is_unresolved |= !have_passed || now.void;
         }
-        for (finding, failure) in findings(now) {
+        for (finding, _, failure) in findings(now) {
             counts.entry(finding).or_default().now += failure.runs;
         }
 

@@ -73,6 +73,8 @@ pub struct Cell {
     /// The options that distinguish this cell from others of the same workload, such as
     /// `node_count=3`.
     pub variant: String,
+    /// A hash of all options of the cell.
+    pub options_hash: String,
     /// The expected verdict, if the cell is a self-check.
     pub control: Option<Verdict>,
     /// The number of planned runs.

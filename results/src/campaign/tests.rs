@@ -15,6 +15,7 @@ pub(crate) fn sample_records(verdicts: [&str; 3]) -> Records {
         program: program.to_owned(),
         workload: "echo".to_owned(),
         variant: String::new(),
+        options_hash: String::new(),
         control,
         planned: 4,
         max_failure_rate: 0.0,
@@ -235,6 +236,20 @@ fn anomaly_is_fixed_only_if_its_plan_has_passed() {
             "{before} {now}"
         );
     }
+}
+
+#[test]
+fn failed_baseline_is_fixed_only_under_the_same_options() {
+    let mut before = sample_records(["i---", "iiii", "vvvv"]);
+    for run in before.runs.values_mut().filter(|run| run.cell == 0) {
+        run.is_baseline = true;
+    }
+    let mut now = sample_records(["-vvv", "iiii", "vvvv"]);
+    let status = |now: &Records| Changes::new(&before, now).changes[0].status;
+    assert_eq!(status(&now), ChangeStatus::Fixed);
+
+    now.manifest.cells[0].options_hash = "other".to_owned();
+    assert_eq!(status(&now), ChangeStatus::NotTested);
 }
 
 /// Returns the records of a campaign in which only `shard` has finished.

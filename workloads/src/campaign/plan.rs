@@ -151,6 +151,13 @@ impl MatrixCell {
         json!(key).to_string()
     }
 
+    /// Returns a hash that is equal for cells with the same options.
+    #[must_use]
+    pub fn options_hash(&self) -> String {
+        let options = json!(self.options.to_fields()).to_string();
+        blake3::hash(options.as_bytes()).to_hex()[..ID_DIGITS].to_owned()
+    }
+
     /// Returns whether the runs follow a baseline, which gives a [`Profile`].
     #[must_use]
     pub fn needs_profile(&self) -> bool {
