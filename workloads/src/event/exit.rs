@@ -185,6 +185,17 @@ impl ExitStatus {
     pub fn is_failure(self) -> bool {
         !matches!(self, Self::Code(0) | Self::Unknown)
     }
+
+    /// Returns true for a signal that the kernel sends when an instruction fails.
+    pub(crate) fn is_hardware_fault(self) -> bool {
+        let Self::Signal(number) = self else {
+            return false;
+        };
+        matches!(
+            signal_name(number),
+            Some("SIGBUS" | "SIGFPE" | "SIGILL" | "SIGSEGV")
+        )
+    }
 }
 
 impl fmt::Display for ExitStatus {

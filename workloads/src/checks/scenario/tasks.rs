@@ -114,7 +114,12 @@ pub(super) fn script_site(task: &str, exit: &ExitSummary) -> FailureSite {
 
 /// Identifies the crash of a node or a server, whichever of its replicas had it.
 pub(in crate::checks) fn crash_site(exit: &ExitSummary) -> Option<FailureSite> {
-    let name = without_data(exit.error.as_ref().or(exit.last_line.as_ref())?);
+    let name = match &exit.error {
+        Some(error) => without_data(error),
+        // Such a signal comes without warning, so the last line is about something else.
+        None if exit.status.is_hardware_fault() => exit.status.to_string(),
+        None => without_data(exit.last_line.as_ref()?),
+    };
     name.contains(char::is_alphanumeric).then(|| FailureSite {
         name,
         location: exit.location.clone(),
@@ -166,6 +171,21 @@ pub(super) fn describe_faults(timeline: &FaultTimeline, count: usize) -> Option<
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::event::ExitStatus;
+
+    #[test]
+    fn segmentation_fault_is_not_named_after_the_last_line() {
+        let name = |signal| {
+            let exit = ExitSummary {
+                last_line: Some("out of memory".to_owned()),
+                ..ExitSummary::new(ExitStatus::Signal(signal))
+            };
+            crash_site(&exit).expect("a site").name
+        };
+
+        assert_eq!(name(6), "out of memory");
+        assert_eq!(name(11), "signal 11 (SIGSEGV)");
+    }
 
     #[test]
     fn first_failure_of_a_test_decides_whether_it_was_cut_off() {
