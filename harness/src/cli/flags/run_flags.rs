@@ -54,7 +54,7 @@ pub(crate) struct RunFlags {
     #[arg(long, value_name = "DIST")]
     latency_dist: Option<LatencyDist>,
 
-    /// Faults to inject, such as partition,kill.
+    /// Faults to inject, such as partition,kill, or none.
     ///
     /// See `splitbrain list faults` [default: none]
     #[arg(long, value_name = "FAULTS", value_parser = parse_faults)]
@@ -156,7 +156,7 @@ struct FaultList(Vec<Fault>);
 fn parse_faults(text: &str) -> Result<FaultList, UnknownNameError> {
     let mut faults = Vec::new();
     for word in text.split(',').map(str::trim) {
-        if !word.is_empty() {
+        if !word.is_empty() && word != "none" {
             faults.push(word.parse()?);
         }
     }
@@ -433,8 +433,10 @@ mod tests {
             parse_faults(" partition , kill,loss").expect("the fault list is valid");
         assert_eq!(faults, [Fault::Partition, Fault::Kill, Fault::Loss]);
 
-        let FaultList(faults) = parse_faults("").expect("an empty list is valid");
-        assert_eq!(faults, []);
+        for text in ["", "none"] {
+            let FaultList(faults) = parse_faults(text).expect("an empty list is valid");
+            assert_eq!(faults, []);
+        }
 
         insta::assert_snapshot!(
             parse_faults("partition,kil").expect_err("`kil` is not a fault"),
