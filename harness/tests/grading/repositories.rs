@@ -228,7 +228,11 @@ fn class_lists_the_items_that_pass_only_by_leniency() {
     write_repository(&env, "class/ben", &[("broadcast.py", &inventive)]);
 
     let grade = "splitbrain grade gossip-glomers --item 3a --all class";
-    env.assert_prints(grade, 0, "Passed with warnings: 1 submission ... ben: 3a");
+    env.assert_prints(
+        grade,
+        0,
+        "Passed with warnings: 1 submission ... ben: item 3a",
+    );
 }
 
 #[test]

@@ -43,9 +43,9 @@ impl Sum for Coverage {
 }
 
 impl Coverage {
-    /// Returns one sentence about the work and the faults, and one about the recoveries.
+    /// Returns one sentence about the work and the faults, and one about any recoveries from them.
     #[must_use]
-    pub fn describe(&self) -> [String; 2] {
+    pub fn describe(&self) -> Vec<String> {
         let mut counts = Vec::new();
         if self.ops > 0 {
             counts.push(pluralize(self.ops, "successful operation"));
@@ -56,17 +56,16 @@ impl Coverage {
                 .map(|count| pluralize(count, "leader change")),
         );
 
+        let work = format!("The runs covered {}.", format_list(&counts));
         let recoveries = match self.recoveries {
+            0 if self.faults == 0 => return vec![work],
             0 => "No run showed a recovery by a write or a final task after its faults.".to_owned(),
             count => format!(
                 "In {}, a write or a final task succeeded after the faults had healed.",
                 pluralize(count, "run")
             ),
         };
-        [
-            format!("The runs covered {}.", format_list(&counts)),
-            recoveries,
-        ]
+        vec![work, recoveries]
     }
 }
 

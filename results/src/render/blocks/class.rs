@@ -104,7 +104,8 @@ pub(in crate::render) fn excused(class: &ClassDocument, limit: usize) -> Option<
         if !items.is_empty() {
             let ids = format_truncated_list(items.iter().map(|item| item.id.clone()), MAX_ITEMS);
             let mut text = Text::from(name_span(submission));
-            text.push(format!(": {ids}"));
+            let noun = if items.len() == 1 { "item" } else { "items" };
+            text.push(format!(": {noun} {ids}"));
             paragraphs.push(text);
         }
     }

@@ -16,14 +16,15 @@ pub fn campaign_report(
     style: Style,
 ) -> String {
     let blocks = blocks(campaign, dir.read_changes().as_ref());
-    let coverage = campaign
-        .coverage
-        .describe()
-        .map(|line| wrap_to_terminal(&line, style));
+    let lines = campaign.coverage.describe();
+    let coverage: String = lines
+        .iter()
+        .map(|line| wrap_to_terminal(line, style))
+        .collect();
     let started = footer_line("Started:", &origin.to_string(), style);
     join_sections(vec![
         render_blocks(&blocks, dir.0, style),
-        render_verdict(campaign, style) + &coverage.concat() + &started,
+        render_verdict(campaign, style) + &coverage + &started,
     ])
 }
 

@@ -245,7 +245,7 @@ fn render_replay_command(grade: &GradeDocument, style: Style) -> String {
     if grade.replay.is_empty() {
         return String::new();
     }
-    let label = style.paint(Tone::Faint, "To rerun the whole suite:");
+    let label = style.paint(Tone::Faint, "To grade again:");
     format!("{label}\n  {}\n", grade.replay)
 }
 
@@ -256,7 +256,7 @@ fn render_header(grade: &GradeDocument, style: Style) -> String {
     };
     let mut text = verdict_paragraph(grade.verdict, &describe_score(grade), style);
     text += &style.paint(Tone::Strong, title);
-    if !grade.bin.is_empty() {
+    if !grade.bin.is_empty() && grade.bin != ["."] {
         text += &format!(": {}", grade.bin.join(" "));
     }
     text + "\n"
