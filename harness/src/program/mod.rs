@@ -86,6 +86,9 @@ pub struct Program {
     /// The source file, directory or archive that this program was prepared from, with the user's
     /// arguments. `None` if the user named the program itself.
     pub source: Option<Box<Self>>,
+    /// The interpreter that the script's first line names, if it is not one of the supported ones.
+    #[serde(default)]
+    pub unknown_interpreter: Option<String>,
     /// The way to build the program again with a race detector, if its language has one.
     #[serde(default)]
     pub race_build: Option<Box<RaceBuild>>,

@@ -221,6 +221,27 @@ fn failed_build_is_in_doubt_next_to_sources_in_another_language() {
 }
 
 #[test]
+fn script_for_an_unknown_interpreter_fails_only_once_it_has_started() {
+    let env = require!(TestEnv::new()).with_path_dir("bin");
+    env.write("bin/snake", "#!/bin/sh\nSNAKE=1 exec python3 \"$2\"\n");
+    let needs_snake = format!("import os; os.environ['SNAKE']\n{ECHO}");
+    for (student, interpreter, code) in [
+        ("absent", "cobra", needs_snake.as_str()),
+        ("idle", "cobra", IDLE),
+        ("installed", "snake", &needs_snake),
+        ("portable", "cobra", ECHO),
+    ] {
+        let script = format!("#!/usr/bin/env -S {interpreter} run\n{code}");
+        env.write(&format!("class/{student}/echo.py"), &script);
+    }
+    env.assert_succeeds("chmod +x bin/snake class/*/echo.py");
+
+    let class = env.run_json("grade gossip-glomers --item 1 --all class");
+    let verdicts = [0, 1, 2, 3].map(|index| &class["submissions"][index]["grade"]["verdict"]);
+    assert_eq!(verdicts, ["unknown", "invalid", "valid", "valid"]);
+}
+
+#[test]
 fn class_lists_the_items_that_pass_only_by_leniency() {
     let env = require!(TestEnv::new());
     let inventive = BROADCAST.replace("seen = []", "seen = [-1]");

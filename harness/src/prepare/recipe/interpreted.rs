@@ -44,7 +44,18 @@ pub(super) fn interpreter(
         all_args.push("-jar".to_owned());
     }
     all_args.extend_from_slice(args);
-    Program::with_derived_args(bin, all_args)
+    Program {
+        unknown_interpreter: unknown_interpreter(text),
+        ..Program::with_derived_args(bin, all_args)
+    }
+}
+
+/// Returns the interpreter of a script's shebang line, unless it is a known one.
+fn unknown_interpreter(text: &str) -> Option<String> {
+    let name = Shebang::parse(text)?.name;
+    Language::from_interpreter(name)
+        .is_none()
+        .then(|| name.to_owned())
 }
 
 /// Returns the interpreter of a shebang line if it is installed. Only a path in `/usr/bin` is used

@@ -14,7 +14,8 @@ use super::language::Language;
 use super::project::{Project, SourceFile};
 use crate::program::sandbox_policy::submission_root;
 use crate::program::{
-    Grant, HEAD_BYTES, Program, Settings, check_tool, find_in_path, program_argv, read_head,
+    DerivedArgs, Grant, HEAD_BYTES, Program, Settings, check_tool, find_in_path, program_argv,
+    read_head,
 };
 use interpreted::{RUN_PYTHON_MODULE, interpreter, npm_step, python_module, python_step};
 use java::{java_command, java_step};
@@ -103,6 +104,18 @@ impl Recipe {
             Language::C | Language::Cpp => Some(c_step(project, entry, settings)),
             Language::Java => Some(java_step(project, entry)),
         };
+
+        if program.unknown_interpreter.is_some() && build.is_none() {
+            let direct = Program {
+                bin: project.root.join(&entry.path),
+                derived_args: DerivedArgs::default(),
+                ..program.clone()
+            };
+            // If the kernel cannot start the script, the language's usual interpreter may.
+            if direct.validate(settings).is_ok() {
+                program = direct;
+            }
+        }
 
         Self {
             entry: entry.path.clone(),
