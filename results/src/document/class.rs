@@ -245,7 +245,7 @@ impl Submission {
     pub fn first_failure(&self) -> String {
         if let Some(item) = self.first_undecided_item() {
             return match self.grade.score() {
-                Some(_) => format!("{} not graded: {}", item.id, item.note),
+                Some(_) => format!("item {} not graded: {}", item.id, item.note),
                 None => format!("not graded: {}", item.note),
             };
         }

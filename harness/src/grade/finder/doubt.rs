@@ -40,8 +40,8 @@ impl Doubt<'_> {
         let line = toml::Table::from_iter([(item.id.clone(), globset::escape(&name).into())]);
         let line = line.to_string();
         let message = format!(
-            "{reason}. To grade it, add `program.{}` to splitbrain.toml, or with any `args` to the \
-             submission's table in --overrides FILE.",
+            "{reason}. To grade it, add `program.{}` to splitbrain.toml, or to the submission's \
+             table in --overrides FILE, which can also set `args`.",
             line.trim_end()
         );
         PrepareError::new(PrepareErrorKind::AmbiguousProgram, message)
