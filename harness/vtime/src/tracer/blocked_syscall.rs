@@ -1,6 +1,9 @@
 //! Finds out what a thread that sleeps in the kernel is waiting for.
 
 use std::fmt;
+use std::fs::File;
+use std::os::fd::OwnedFd;
+use std::os::unix::fs::OpenOptionsExt;
 
 use syscalls::Sysno;
 
@@ -67,6 +70,17 @@ impl BlockedSyscall {
             Sysno::write | Sysno::writev | Sysno::sendto | Sysno::sendmsg
         );
         is_write && (file.starts_with("pipe:") || file.starts_with("socket:"))
+    }
+
+    /// Opens another write end of the call's pipe. A socket cannot be opened through `/proc`.
+    pub(super) fn reopen_pipe(&self) -> Option<OwnedFd> {
+        if !self.file.as_ref()?.starts_with("pipe:") {
+            return None;
+        }
+        let path = format!("/proc/{}/fd/{}", self.tid, self.fd);
+        let mut options = File::options();
+        options.write(true).custom_flags(libc::O_NONBLOCK);
+        options.open(path).ok().map(OwnedFd::from)
     }
 }
 

@@ -213,10 +213,13 @@ impl World {
 
     /// Parks an interrupted writer until its descriptor is ready, or else for a backoff delay.
     fn park_until_writable(&mut self, id: ThreadId, blocked: &BlockedSyscall) {
-        if self.machine.capabilities.has_pidfd_getfd
-            && let Some(pidfd) = &self.thread_process(id).pidfd
-            && let Ok(descriptor) = pidfd_getfd(pidfd, blocked.fd)
-        {
+        let descriptor = match &self.thread_process(id).pidfd {
+            Some(pidfd) if self.machine.capabilities.has_pidfd_getfd => {
+                pidfd_getfd(pidfd, blocked.fd).ok()
+            }
+            _ => blocked.reopen_pipe(),
+        };
+        if let Some(descriptor) = descriptor {
             self.park(id, WaitReason::BufferSpace, None);
             let watched = state::WatchedFd::new(blocked.fd, libc::POLLOUT, Rc::new(descriptor));
             self.thread_mut(id).watched_fds = vec![watched];

@@ -96,6 +96,11 @@ fn siginfo_identifies_sender() {
 }
 
 #[test]
+fn writer_continues_as_soon_as_a_full_pipe_has_room() {
+    assert_conforms("full_pipe");
+}
+
+#[test]
 fn segv_handler_survives_an_emulated_instruction() {
     assert_conforms("segv");
 }
