@@ -33,7 +33,8 @@ pub(super) struct ProbeOutcome {
     pub(super) result: ProbeResult,
     /// The subcommand that the program needed.
     pub(super) subcommand: Option<String>,
-    /// Whether it exited before `init` without crashing, as a program does after a usage error.
+    /// Whether it exited before its first operation had succeeded, and without crashing. A program
+    /// does that after a usage error, or if it is in the mode for another workload.
     pub(super) has_declined: bool,
     /// The summary of the run, or the error of the build.
     pub(super) summary: String,
@@ -120,7 +121,8 @@ impl Prober {
         Ok(ProbeOutcome {
             result,
             subcommand: None,
-            has_declined: !is_ready && document.nodes.iter().any(has_exited_without_crash),
+            has_declined: document.stats.ops.ok == 0
+                && document.nodes.iter().any(has_exited_without_crash),
             summary: document.summary,
         })
     }

@@ -200,11 +200,13 @@ fn only_program_is_in_doubt_after_a_usage_error_but_not_after_a_crash() {
         let text = format!("{start}\n{ECHO}# echo_ok");
         env.write(&format!("class/{name}/server.py"), &text);
     }
+    let other_mode = IDLE.replace("sys.stdin.read()", "input(); exit('no handler') # echo_ok");
+    env.write("class/wrong-mode/server.py", &other_mode);
 
     let rows = grade_class(&env, "");
 
     assert!(rows[0].starts_with("server.py "), "{}", rows[0]);
-    assert_eq!(rows[1], "ambiguous-program");
+    assert_eq!(rows[1..], ["ambiguous-program"; 2]);
 }
 
 #[test]

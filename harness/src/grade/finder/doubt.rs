@@ -12,7 +12,7 @@ use crate::grade::probe::{ProbeResult, keywords};
 use crate::prepare::{Bundle, PrepareError, PrepareErrorKind, decode_name};
 
 /// Maximum length of a candidate's error. It leaves room for the advice.
-const MAX_ERROR_CHARS: usize = 180;
+const MAX_ERROR_CHARS: usize = 300;
 
 /// A reason why a candidate is neither accepted as the program of an item, nor ruled out.
 pub(super) enum Doubt<'a> {
@@ -41,7 +41,7 @@ impl Doubt<'_> {
         let line = line.to_string();
         let message = format!(
             "{reason}. To grade it, add `program.{}` to splitbrain.toml, or to the submission's \
-             table in --overrides FILE, which can also set `args`.",
+             table in --overrides FILE, which can also set `args` and `build`.",
             line.trim_end()
         );
         PrepareError::new(PrepareErrorKind::AmbiguousProgram, message)
