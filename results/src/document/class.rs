@@ -7,7 +7,7 @@ use checker::Verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{GradeDocument, ItemResult};
+use super::{GradeDocument, ItemCause, ItemResult};
 
 /// The length at which directory names are shortened. File systems allow 255 bytes.
 const MAX_DIR_NAME_BYTES: usize = 200;
@@ -176,7 +176,7 @@ impl ClassDocument {
             };
             let items = submission.grade.items.iter();
             let mut items = Vec::from_iter(items.filter(|item| item.verdict == Verdict::Invalid));
-            let first_cause = items.first().map(|item| &item.cause);
+            let first_cause = first_failure(&items).map(|item| &item.cause);
             items.retain(|item| Some(&item.cause) == first_cause);
             let failed = Vec::from_iter(items.iter().map(|item| item.id.as_str()));
 
@@ -261,10 +261,7 @@ impl Submission {
     }
 
     fn first_failed_item(&self) -> Option<&ItemResult> {
-        self.grade
-            .leaves()
-            .into_iter()
-            .find(|item| item.verdict == Verdict::Invalid)
+        first_failure(&self.grade.leaves())
     }
 
     /// Returns the first leaf item whose verdict is unknown.
@@ -274,4 +271,12 @@ impl Submission {
             .into_iter()
             .find(|item| item.verdict == Verdict::Unknown)
     }
+}
+
+/// Returns the first failed item. One that was not attempted counts only if no other has failed.
+fn first_failure<'a>(items: &[&'a ItemResult]) -> Option<&'a ItemResult> {
+    let failed = items.iter().filter(|item| item.verdict == Verdict::Invalid);
+    failed
+        .min_by_key(|item| item.cause == ItemCause::NotAttempted)
+        .copied()
 }
