@@ -27,7 +27,7 @@ pub(crate) type BuiltModels = BTreeMap<String, Result<Program, String>>;
 ///
 /// Starting a program requires this value. It has no default, so its creator must decide about the
 /// sandbox: through the flags of a command, or with [`Self::unsandboxed`]. Those settings are for
-/// the user's own programs. [`Self::with_trust`] derives the ones for anybody else's.
+/// the user's own programs. `with_trust` derives the ones for anybody else's.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Settings {
     pub(super) flags: SandboxFlags,
