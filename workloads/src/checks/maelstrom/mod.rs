@@ -93,6 +93,12 @@ pub(super) fn may_excuse_anomaly(kind: AnomalyKind) -> bool {
     kind == AnomalyKind::ThinAirRead
 }
 
+/// Returns whether a check has found a wrong history, or requests without a valid response.
+fn may_follow_from_malformed_response(check: &CheckResult) -> bool {
+    let mut kinds = check.anomalies.iter().map(|anomaly| anomaly.kind);
+    check.category == CheckCategory::Workload || kinds.any(|kind| kind == AnomalyKind::NoAnswer)
+}
+
 /// Marks the failed checks that Maelstrom would pass.
 ///
 /// With `--lenient`, these failures become warnings. Otherwise, if no other check failed, their
@@ -109,16 +115,16 @@ pub(crate) fn apply_rules(
         .map(|check| (pass_reason(check, workload, stats), check))
         .collect();
     let passes_all = failures.iter().all(|(reason, _)| reason.is_some());
-    let has_wrong_history = failures
+    let has_consequence = failures
         .iter()
-        .any(|(reason, check)| reason.is_none() && check.category == CheckCategory::Workload);
+        .any(|(reason, check)| reason.is_none() && may_follow_from_malformed_response(check));
 
     for (reason, check) in failures {
         let Some(reason) = reason else {
             continue;
         };
-        // If the history is wrong anyway, a malformed response is the likelier cause.
-        if has_wrong_history && check.category == CheckCategory::Protocol {
+        // If the run fails anyway, report the likelier cause.
+        if has_consequence && check.category == CheckCategory::Protocol {
             continue;
         }
 

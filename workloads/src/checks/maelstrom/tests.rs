@@ -208,10 +208,12 @@ fn counter_sums_match_maelstrom() {
 }
 
 #[test]
-fn malformed_response_is_excused_unless_the_history_is_wrong() {
+fn malformed_response_is_excused_unless_it_may_cause_a_failure() {
     let failure = |name, kind, category| {
         CheckResult::from_anomaly(name, Anomaly::new(kind, "Failed.")).with_category(category)
     };
+    let mut stats = Stats::default();
+    stats.by_f.entry("send".to_owned()).or_default().invoked = 1;
     let is_excused_with = |name, kind, category| {
         let mut checks = [
             failure(
@@ -221,9 +223,16 @@ fn malformed_response_is_excused_unless_the_history_is_wrong() {
             ),
             failure(name, kind, category),
         ];
-        apply_rules(&mut checks, "kafka", true, &Stats::default());
+        apply_rules(&mut checks, "kafka", true, &stats);
         checks[0].verdict() != Verdict::Invalid
     };
+
+    let progress = CheckCategory::Progress;
+    assert!(!is_excused_with(
+        "progress",
+        AnomalyKind::NoAnswer,
+        progress
+    ));
 
     let workload = CheckCategory::Workload;
     assert!(!is_excused_with("log", AnomalyKind::LostWrite, workload));
