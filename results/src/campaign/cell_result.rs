@@ -123,7 +123,7 @@ impl CellResult {
         }
     }
 
-    /// Returns the part of [`Self::note`] that follows the failures.
+    /// Returns the part of the cell's note that follows the failures.
     pub(crate) fn remarks(&self) -> String {
         const MAX_ASSERTIONS_CHARS: usize = 400;
 
