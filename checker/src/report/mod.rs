@@ -140,8 +140,7 @@ impl Report {
         if self.verdict() == Verdict::Valid {
             let summary = self.summary();
             self.valid_summary = Some(format!(
-                "{}, except that the anomaly `{kind}` was allowed.",
-                summary.trim_end_matches('.')
+                "{summary} The anomaly `{kind}` was allowed as an exception."
             ));
         } else {
             self.notes

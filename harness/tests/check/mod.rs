@@ -362,7 +362,7 @@ fn checks_prefix_before_parse_error() {
     UNKNOWN: line 5, column 2: Invalid JSON: expected ident. Each line must contain
     one JSON object. Input: `nonsense`.
 
-    The history is linearizable up to line 4.
+    Up to line 4: The history is linearizable.
     ");
 }
 
@@ -448,6 +448,6 @@ fn violation_before_unsupported_operation_is_reported() {
     UNKNOWN: line 5: cannot check an indeterminate drain, because it may have
     removed any number of values. Remove values one at a time instead
 
-    The history is linearizable up to line 4.
+    Up to line 4: The history is linearizable.
     ");
 }

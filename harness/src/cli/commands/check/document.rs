@@ -83,8 +83,7 @@ pub(super) fn mark_truncated(document: &mut CheckDocument, truncation: Truncatio
     if document.verdict == Verdict::Valid {
         document.verdict = Verdict::Unknown;
         document.evidence = None;
-        let summary = document.summary.trim_end_matches('.');
-        document.summary = format!("{summary} up to line {}.", truncation.line - 1);
+        document.summary = format!("Up to line {}: {}", truncation.line - 1, document.summary);
     }
 
     document.strongest.clear();
