@@ -38,9 +38,11 @@ pub(in crate::render) fn group_by_cause(grade: &GradeDocument) -> Vec<ItemGroup<
 
 /// Returns whether two items failed for the same known reason.
 fn have_same_cause(first: &ItemResult, second: &ItemResult) -> bool {
+    // Two builds can fail with the same note and different errors.
+    let is_same_report = first.note == second.note && first.stderr_tail == second.stderr_tail;
     !first.cause.is_none()
         && first.cause == second.cause
-        && (first.program == second.program || first.note == second.note)
+        && (first.program == second.program || is_same_report)
 }
 
 /// Returns the 1-based number of the cause for which `item` failed.
@@ -226,4 +228,29 @@ fn total_note(grade: &GradeDocument) -> String {
         note += " (interrupted)";
     }
     note
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::document::ItemCause;
+
+    #[test]
+    fn programs_with_different_errors_are_separate_causes() {
+        let item = |program: &str, error: &str| ItemResult {
+            program: program.to_owned(),
+            cause: ItemCause::MachineOrProgram,
+            note: "the compiler is too old".to_owned(),
+            stderr_tail: vec![error.to_owned()],
+            ..ItemResult::new(program, "", Verdict::Unknown, 5)
+        };
+        let items = vec![item("a", "no x"), item("b", "no y"), item("c", "no x")];
+        let grade = GradeDocument::new("suite", "", &[], items);
+
+        let titles = Vec::from_iter(group_by_cause(&grade).iter().map(cause_title));
+        assert_eq!(
+            titles,
+            ["10 points undecided: a, c", "5 points undecided: b"]
+        );
+    }
 }
