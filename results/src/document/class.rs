@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use checker::Verdict;
+use checker::formatting::format_truncated_list;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -11,6 +12,8 @@ use super::{GradeDocument, ItemCause, ItemResult};
 
 /// The length at which directory names are shortened. File systems allow 255 bytes.
 const MAX_DIR_NAME_BYTES: usize = 200;
+/// The number of undecided items that the note of a submission names.
+const MAX_UNDECIDED_ITEMS: usize = 4;
 
 /// The grades of all submissions, as printed by `grade --all --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -132,7 +135,7 @@ impl ClassDocument {
 
         let partly_graded = self
             .graded()
-            .filter(|submission| submission.first_undecided_item().is_some())
+            .filter(|submission| !submission.undecided_items().is_empty())
             .count();
         if partly_graded > 0 {
             text += &format!(" Partly graded: {partly_graded}.");
@@ -199,7 +202,7 @@ impl ClassDocument {
     pub(crate) fn undecided_by_remedy(&self) -> BTreeMap<&'static str, Vec<&Submission>> {
         let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for submission in &self.submissions {
-            if let Some(item) = submission.first_undecided_item() {
+            if let Some(item) = submission.undecided_items().first() {
                 groups
                     .entry(item.cause.remedy())
                     .or_default()
@@ -243,11 +246,8 @@ impl Submission {
     /// empty string if every item passed.
     #[must_use]
     pub fn first_failure(&self) -> String {
-        if let Some(item) = self.first_undecided_item() {
-            return match self.grade.score() {
-                Some(_) => format!("item {} not graded: {}", item.id, item.note),
-                None => format!("not graded: {}", item.note),
-            };
+        if let Some(reason) = self.describe_undecided_items() {
+            return reason;
         }
         if let Some(start) = &self.grade.start {
             return start.summary.clone();
@@ -260,16 +260,31 @@ impl Submission {
         }
     }
 
+    /// Names the items that were not graded, if there are any, and the reason for the first one.
+    fn describe_undecided_items(&self) -> Option<String> {
+        let items = self.undecided_items();
+        let ItemResult { id, note, .. } = items.first()?;
+        if self.grade.score().is_none() {
+            return Some(format!("not graded: {note}"));
+        }
+        if items.len() == 1 {
+            return Some(format!("item {id} not graded: {note}"));
+        }
+
+        let ids = items.iter().map(|item| item.id.clone());
+        let ids = format_truncated_list(ids, MAX_UNDECIDED_ITEMS);
+        Some(format!("items {ids} not graded. Item {id}: {note}"))
+    }
+
     fn first_failed_item(&self) -> Option<&ItemResult> {
         first_failure(&self.grade.leaves())
     }
 
-    /// Returns the first leaf item whose verdict is unknown.
-    fn first_undecided_item(&self) -> Option<&ItemResult> {
-        self.grade
-            .leaves()
-            .into_iter()
-            .find(|item| item.verdict == Verdict::Unknown)
+    /// Returns the leaf items whose verdict is unknown.
+    fn undecided_items(&self) -> Vec<&ItemResult> {
+        let mut items = self.grade.leaves();
+        items.retain(|item| item.verdict == Verdict::Unknown);
+        items
     }
 }
 
@@ -279,4 +294,36 @@ fn first_failure<'a>(items: &[&'a ItemResult]) -> Option<&'a ItemResult> {
     failed
         .min_by_key(|item| item.cause == ItemCause::NotAttempted)
         .copied()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn note_names_every_undecided_item() {
+        let note = |verdicts: [Verdict; 3]| {
+            let mut items = Vec::new();
+            for (id, verdict) in ["a", "b", "c"].into_iter().zip(verdicts) {
+                items.push(ItemResult {
+                    note: format!("why {id}"),
+                    ..ItemResult::new(id, "", verdict, 5)
+                });
+            }
+            let submission = Submission {
+                name: "ada".to_owned(),
+                merged: Vec::new(),
+                grade: GradeDocument::new("suite", "", &[], items),
+            };
+            submission.first_failure()
+        };
+
+        use Verdict::{Invalid, Unknown, Valid};
+        assert_eq!(note([Invalid, Unknown, Valid]), "item b not graded: why b");
+        assert_eq!(
+            note([Unknown, Valid, Unknown]),
+            "items a and c not graded. Item a: why a"
+        );
+        assert_eq!(note([Unknown; 3]), "not graded: why a");
+    }
 }

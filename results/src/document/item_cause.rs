@@ -82,7 +82,7 @@ impl ItemCause {
             }
             Self::NotRun => "Run the same command again, or merge the missing shard.",
             Self::None | Self::NotAttempted | Self::Other(_) => {
-                "Undecided items earn no points. Open the submission's page to decide them."
+                "Undecided items earn no points. The submission's page shows what happened."
             }
         }
     }
