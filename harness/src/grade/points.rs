@@ -236,7 +236,8 @@ fn check_expectation(run: &Result<VerdictDocument, String>, expect: Verdict) -> 
     if expect != Verdict::Invalid {
         return match run.verdict {
             Verdict::Valid => (Verdict::Valid, valid_run_note(run)),
-            other => (other, run.summary.clone()),
+            Verdict::Unknown => (Verdict::Unknown, unknown_run_note(run)),
+            Verdict::Invalid => (Verdict::Invalid, run.summary.clone()),
         };
     }
 
@@ -276,6 +277,17 @@ fn valid_run_note(run: &VerdictDocument) -> String {
         summaries.push(format!("Note: a replay may differ. {reasons}."));
     }
     summaries.join(" ")
+}
+
+/// Returns the note of an undecided run. A failure that leniency has excused is often the cause, as
+/// when a node has stopped responding.
+fn unknown_run_note(run: &VerdictDocument) -> String {
+    let mut checks = run.checks.iter();
+    match checks.find(|check| check.maelstrom_passes.is_some() && check.verdict() == Verdict::Valid)
+    {
+        Some(excused) => format!("{} {}", run.summary, excused.summary),
+        None => run.summary.clone(),
+    }
 }
 
 /// Returns the share of an item's points that a run earns by its scenario's checks. Only a valid

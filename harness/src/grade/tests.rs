@@ -117,6 +117,17 @@ fn item_with_outstanding_seeds_does_not_pass() {
 }
 
 #[test]
+fn undecided_item_names_an_excused_failure() {
+    let mut excused = checker::testing::passed_check("progress", "Warning: n0 is unresponsive.");
+    excused.maelstrom_passes = Some("it requires only one response".to_owned());
+    let mut run = document("counter", Verdict::Unknown);
+    run.checks.push(excused);
+
+    let row = points::score_runs(&item(), Verdict::Valid, vec![Ok(run)], 1);
+    assert_eq!(row.note, "counter is unknown Warning: n0 is unresponsive.");
+}
+
+#[test]
 fn run_error_gives_unknown_verdict() {
     let runs = vec![Err("no such workload".to_owned())];
     let row = points::score_runs(&item(), Verdict::Valid, runs, 1);
