@@ -194,6 +194,20 @@ fn program_that_may_need_a_setting_is_not_graded_until_it_is_named() {
 }
 
 #[test]
+fn broken_program_of_another_item_is_in_doubt_only_if_it_mentions_the_requests() {
+    let env = require!(TestEnv::new());
+    for (name, text) in [("both", "1 / 0 # echo_ok"), ("one", "1 / 0")] {
+        let files = [("3a/main.py", text), ("3d/main.py", "1 / 0")];
+        write_repository(&env, &format!("class/{name}"), &files);
+    }
+
+    assert_eq!(
+        grade_class(&env, ""),
+        ["ambiguous-program", "not-attempted"]
+    );
+}
+
+#[test]
 fn only_program_is_in_doubt_after_a_usage_error_but_not_after_a_crash() {
     let env = require!(TestEnv::new());
     for (name, start) in [("crash", "1 / 0"), ("usage", "exit('usage: --mode MODE')")] {

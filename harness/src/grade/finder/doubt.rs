@@ -106,14 +106,19 @@ impl Finder<'_> {
                 continue;
             }
 
-            let is_mentioned = match outcome.result {
-                ProbeResult::NotStarted => self.candidates.mentions(path, &words),
+            let relation = search.suite.challenges.compare(path, workload_name);
+            let may_fit = match outcome.result {
+                // Even a program that is named after another workload would count if it passed.
+                ProbeResult::NotBuilt | ProbeResult::NotStarted => {
+                    relation != PathMatch::Named && self.candidates.mentions(path, &words)
+                }
                 // It may be in another mode, but a shared library lists the requests of them all.
-                ProbeResult::Started => self.candidates.mentions_directly(path, &words),
+                ProbeResult::Started => {
+                    is_unassigned(relation) && self.candidates.mentions_directly(path, &words)
+                }
                 _ => false,
             };
-            let relation = search.suite.challenges.compare(path, workload_name);
-            if is_mentioned && is_unassigned(relation) {
+            if may_fit {
                 return Some((path, &outcome.summary));
             }
         }
