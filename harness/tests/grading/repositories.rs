@@ -208,6 +208,25 @@ fn broken_program_of_another_item_is_in_doubt_only_if_it_mentions_the_requests()
 }
 
 #[test]
+fn lint_does_not_fail_a_rust_build() {
+    let env = require!(TestEnv::with_tools(&["cargo", "rustc"]));
+    let main = "#![deny(warnings)]
+        use std::fs;
+        fn main() { std::process::exit(if cfg!(own_flag) { 43 } else { 42 }) }";
+    let files = [
+        ("Cargo.toml", "package.name = 'node'"),
+        (".cargo/config.toml", "build.rustflags = '--cfg own_flag'"),
+        ("src/main.rs", main),
+    ];
+    write_repository(&env, "package", &files);
+    env.write("single/main.rs", main);
+
+    let grade = "splitbrain grade gossip-glomers --item 1 --bin";
+    env.assert_prints(&format!("{grade} single"), 1, "exited with code 42");
+    env.assert_prints(&format!("{grade} package"), 1, "exited with code 43");
+}
+
+#[test]
 fn only_program_is_in_doubt_after_a_usage_error_but_not_after_a_crash() {
     let env = require!(TestEnv::new());
     for (name, start) in [("crash", "1 / 0"), ("usage", "exit('usage: --mode MODE')")] {

@@ -21,7 +21,8 @@ const GO_SCRIPT: &str = concat!(
 /// The start of [`GO_SCRIPT`], for the `go build` commands of scenarios.
 pub(in crate::prepare) const GO_MODULE_SCRIPT: &str = include_str!("scripts/go_module.sh");
 const CARGO_SCRIPT: &str = include_str!("scripts/cargo.sh");
-const RUSTC_SCRIPT: &str = r#"rustc --edition 2021 -O -g --crate-name node -o "$OUT/node" "$1""#;
+const RUSTC_SCRIPT: &str =
+    r#"rustc --edition 2021 -O -g --cap-lints warn --crate-name node -o "$OUT/node" "$1""#;
 const C_SCRIPT: &str = include_str!("scripts/c.sh");
 
 pub(super) fn go_step(project: &Project, entry: &SourceFile) -> BuildStep {

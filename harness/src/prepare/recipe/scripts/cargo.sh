@@ -5,6 +5,10 @@ export CARGO_HOME="${CARGO_HOME:-$SCRATCH/cargo}" CARGO_TARGET_DIR="$SCRATCH/tar
 test "$(cat "$SCRATCH/package" 2>&-)" = "$PWD" || find . -name .built -prune -o -name '*.rs' -exec touch {} +
 mkdir -p "$SCRATCH" && echo "$PWD" >"$SCRATCH/package"
 
+# Newer compilers have more lints, so treat the package as Cargo treats a dependency. Unlike
+# RUSTFLAGS, this variable adds to the flags of the project.
+export CARGO_BUILD_RUSTFLAGS="$CARGO_BUILD_RUSTFLAGS --cap-lints warn"
+
 cargo build --quiet --release --bin="$NAME" --config profile.release.debug=true \
     --config 'profile.release.package."*".debug=false' &&
     cp "$CARGO_TARGET_DIR/release/$NAME" "$OUT/node"
