@@ -192,7 +192,7 @@ impl<'a> Finder<'a> {
             return Err(error);
         }
         let reason = "found no program for this item. If there is one, add \
-                      `program.ITEM = \"PATH\"` to splitbrain.toml.";
+                      `program.ITEM = \"PATH\"` to splitbrain.toml or to --overrides FILE.";
         Err(PrepareError::not_attempted(reason))
     }
 
