@@ -51,6 +51,13 @@ fn thread_may_spin_while_another_reads() {
 }
 
 #[test]
+fn blocking_tasks_do_not_exhaust_a_pool_with_a_worker_per_cpu() {
+    let env = require!(TestEnv::with_exact_replay());
+
+    assert_valid(&env, ECHO_ARGS, "worker_per_cpu.py");
+}
+
+#[test]
 fn signals_and_waits_respect_process_groups() {
     let env = require!(TestEnv::new());
 

@@ -5,6 +5,7 @@
 //! other random bytes for the programs.
 
 use workloads::random::Seed;
+use workloads::scenario::Transport;
 
 use super::Plan;
 
@@ -52,9 +53,13 @@ impl Plan {
     }
 
     /// Returns the number of CPUs that programs see. With one, thread pools are serial.
+    ///
+    /// A Maelstrom node often blocks a worker of such a pool on stdin, so it sees as many CPUs as a
+    /// laptop has. Servers and test commands see one, because their idle workers are expensive.
     pub fn visible_cpus(&self) -> u32 {
         match self.options.explore {
             Some(_) => 2 + (self.seed.stream("cpus").next_u64() % 3) as u32,
+            None if self.layout.transport == Some(Transport::Stdio) => 4,
             None => 1,
         }
     }
