@@ -58,6 +58,24 @@ fn blocking_tasks_do_not_exhaust_a_pool_with_a_worker_per_cpu() {
 }
 
 #[test]
+fn go_gets_one_processor_by_default() {
+    let env = require!(TestEnv::with_tools(&["go"]));
+    env.write(
+        "main.go",
+        "package main; import `runtime`
+        func main() { println(runtime.GOMAXPROCS(0), `of`, runtime.NumCPU()) }",
+    );
+    let test = format!("splitbrain {ECHO_ARGS} --time virtual --bin main.go");
+
+    env.assert_prints(&test, 1, "1 of 4");
+    env.assert_prints(
+        &format!("GOMAXPROCS=3 {test} --env GOMAXPROCS"),
+        1,
+        "3 of 4",
+    );
+}
+
+#[test]
 fn signals_and_waits_respect_process_groups() {
     let env = require!(TestEnv::new());
 

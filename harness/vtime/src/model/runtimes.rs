@@ -1,4 +1,4 @@
-//! Command-line arguments that are added when a language runtime starts, whether it is the node
+//! Arguments and variables that are added when a language runtime starts, whether it is the node
 //! itself or a child process of it.
 
 use std::path::Path;
@@ -66,6 +66,14 @@ pub(crate) fn prepend_python_path(env: &mut Vec<Vec<u8>>, dir: &[u8]) {
         }
     }
     env.push(variable);
+}
+
+/// Gives Go's scheduler one processor, unless the `NAME=value` entries have a choice of their own.
+/// A blocked goroutine gives up its processor, so further ones would only add idle threads.
+pub(crate) fn limit_go_processors(env: &mut Vec<Vec<u8>>) {
+    if !env.iter().any(|entry| entry.starts_with(b"GOMAXPROCS=")) {
+        env.push("GOMAXPROCS=1".into());
+    }
 }
 
 /// Returns whether `program` is the executable of a Node.js installation.

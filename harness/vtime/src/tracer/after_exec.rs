@@ -2,9 +2,9 @@
 
 use std::io::Read;
 
-use super::World;
 use super::instrumentation::Instrumentation;
 use super::state::{GoRuntime, PatchState, ThreadId};
+use super::{World, executables};
 use crate::arch::page::{ADDRESS, encode_vdso_redirect};
 use crate::arch::{self, HIDDEN_HWCAPS, Registers};
 use crate::debuggee::Runtime;
@@ -145,6 +145,12 @@ impl World {
             && runtimes::loads_sitecustomize(&stack.args)
         {
             self.add_python_hook(&mut stack.env);
+        }
+        if self.settings.visible_cpus > 1
+            && !self.is_exploring()
+            && executables::is_go_program(self.thread(id).tid)
+        {
+            runtimes::limit_go_processors(&mut stack.env);
         }
         self.files.record_opened_file(program);
     }
