@@ -208,6 +208,32 @@ fn broken_program_of_another_item_is_in_doubt_only_if_it_mentions_the_requests()
 }
 
 #[test]
+fn program_with_a_shared_library_is_in_doubt_unless_it_belongs_to_another_item() {
+    let env = require!(TestEnv::new());
+    let working = format!("import library\n{BROADCAST}");
+    let broken = format!("import library\n{IDLE}");
+    for (name, path, text) in [
+        ("named", "kafka.py", &broken),
+        ("unknown", "server.py", &broken),
+        ("working", "server.py", &working),
+    ] {
+        let files = [
+            (path, text.as_str()),
+            ("echo.py", ECHO),
+            ("library.py", "TYPES = ['generate']"),
+        ];
+        write_repository(&env, &format!("class/{name}"), &files);
+    }
+
+    let expected = [
+        "echo.py, not-attempted",
+        "echo.py, ambiguous-program",
+        "echo.py, not-attempted",
+    ];
+    assert_eq!(grade_class(&env, "--item 2"), expected);
+}
+
+#[test]
 fn lint_does_not_fail_a_rust_build() {
     let env = require!(TestEnv::with_tools(&["cargo", "rustc"]));
     let main = "#![deny(warnings)]

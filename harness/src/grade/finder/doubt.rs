@@ -88,41 +88,60 @@ impl Finder<'_> {
 
     /// Returns a program among `paths` that may implement the workload although its probe has
     /// failed, and the error of that probe.
-    pub(super) fn find_unusable_program<'a>(
-        &'a self,
+    pub(super) async fn find_unusable_program<'a>(
+        &mut self,
         search: Search<'_>,
         paths: &'a [PathBuf],
-    ) -> Option<(&'a Path, &'a str)> {
+    ) -> Result<Option<(&'a Path, String)>, PrepareError> {
         let workload_name = search.suite.workload_name(search.item);
         let words = keywords(search.workload);
         let similar = similar_workloads(search.workload);
         for path in paths {
             let probe_of = |workload: &Workload| self.probed.get(&probe_key(path, workload));
-            let Some(outcome) = probe_of(search.workload) else {
+            let Some(outcome) = probe_of(search.workload).cloned() else {
                 continue;
             };
             let mut others = similar.iter().filter_map(|other| probe_of(other));
-            if others.any(|outcome| outcome.result == ProbeResult::Passed) {
+            if others.any(|outcome| outcome.result == ProbeResult::Passed)
+                || !self.candidates.mentions(path, &words)
+            {
                 continue;
             }
 
             let relation = search.suite.challenges.compare(path, workload_name);
             let may_fit = match outcome.result {
                 // Even a program that is named after another workload would count if it passed.
-                ProbeResult::NotBuilt | ProbeResult::NotStarted => {
-                    relation != PathMatch::Named && self.candidates.mentions(path, &words)
+                ProbeResult::NotBuilt | ProbeResult::NotStarted => relation != PathMatch::Named,
+                // It may be in another mode.
+                ProbeResult::Started if self.candidates.mentions_directly(path, &words) => {
+                    is_unassigned(relation)
                 }
-                // It may be in another mode, but a shared library lists the requests of them all.
-                ProbeResult::Started => {
-                    is_unassigned(relation) && self.candidates.mentions_directly(path, &words)
-                }
+                // A shared library lists the requests of all programs.
+                ProbeResult::Started => !self.belongs_to_any_item(path, search).await?,
                 _ => false,
             };
             if may_fit {
-                return Some((path, &outcome.summary));
+                return Ok(Some((path, outcome.summary)));
             }
         }
-        None
+        Ok(None)
+    }
+
+    /// Returns whether a program is named after any item of the suite, or handles its requests.
+    async fn belongs_to_any_item(
+        &mut self,
+        path: &Path,
+        Search { suite, prober, .. }: Search<'_>,
+    ) -> Result<bool, PrepareError> {
+        if suite.challenges.is_named_or_numbered(path) {
+            return Ok(true);
+        }
+        for workload in suite.challenges.workloads() {
+            if self.probe(path, workload, prober).await?.result >= ProbeResult::Responded {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Returns the programs whose directories may not be the student's.

@@ -182,8 +182,8 @@ impl<'a> Finder<'a> {
             self.check_other_language(search, &recipe.entry)?;
             return Ok((recipe, subcommand));
         }
-        if let Some((path, error)) = self.find_unusable_program(search, &own_paths) {
-            return Err(Doubt::Unusable(error).to_error(item, path));
+        if let Some((path, error)) = self.find_unusable_program(search, &own_paths).await? {
+            return Err(Doubt::Unusable(&error).to_error(item, path));
         }
         if let Some((recipe, _)) = self.search(search, &bundled).await? {
             return Err(Doubt::Bundled.to_error(item, &recipe.entry));
