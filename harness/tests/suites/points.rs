@@ -45,6 +45,21 @@ fn each_mistake_fails_its_own_items() {
     }
 }
 
+/// Maelstrom's rules excuse whatever the other nodes have missed.
+#[test]
+fn challenge_3c_isolates_the_last_reader() {
+    let env = require!(TestEnv::new());
+    let program = format!("{NODES_DIR}/grading/broadcast_gives_up.py");
+
+    let grade = env.run_json(&format!(
+        "grade gossip-glomers --item 3c --seed 1 --bin {program}"
+    ));
+
+    assert_eq!(failed_items(&grade), "3c");
+    let note = grade["items"][0]["note"].as_str().expect("a note");
+    assert!(note.contains("final reads on n0 and n4"), "{note}");
+}
+
 #[test]
 fn advice_fits_the_evidence() {
     let env = require!(TestEnv::new());
