@@ -413,14 +413,18 @@ fn other_levels_take_no_steps_from_the_requested_one() {
     }
 }
 
-#[test]
-fn components_yield_a_cycle_without_a_budget() {
+fn graph_with_write_skew() -> DependencyGraph {
     let history = large_history(ModelKind::ListAppend, Reads::Snapshot, 1);
     let mut txns =
         Transactions::parse(ModelKind::ListAppend, Val::NULL, &history).expect("well-formed");
     direct::resolve_reads(&mut txns, &mut Findings::default());
     let versions = VersionOrder::new(&mut txns, &mut Findings::default());
-    let graph = &DependencyGraph::new(&txns, &versions);
+    DependencyGraph::new(&txns, &versions)
+}
+
+#[test]
+fn components_yield_a_cycle_without_a_budget() {
+    let graph = &graph_with_write_skew();
 
     let kind = |isolation| {
         let cycle = find_any_cycle(View {
@@ -431,4 +435,21 @@ fn components_yield_a_cycle_without_a_budget() {
     };
     assert_eq!(kind(Isolation::Serializable), Some(AnomalyKind::G2Item));
     assert_eq!(kind(Isolation::Snapshot), None);
+}
+
+#[test]
+fn predecessors_are_the_inverse_of_successors() {
+    let graph = &graph_with_write_skew();
+
+    for isolation in [Isolation::Snapshot, Isolation::Serializable] {
+        let rules = Rules::new(isolation, Precedence::RealTime);
+        let view = View { graph, rules };
+        let (mut outgoing, mut incoming) = (BTreeSet::new(), BTreeSet::new());
+        for node in 0..view.node_count() as u32 {
+            view.successors(node, |next, link| _ = outgoing.insert((node, link, next)));
+            view.predecessors(node, |prior, link| _ = incoming.insert((prior, link, node)));
+        }
+        assert!(!outgoing.is_empty());
+        assert_eq!(outgoing.symmetric_difference(&incoming).next(), None);
+    }
 }

@@ -242,3 +242,14 @@ fn malformed_response_is_excused_unless_it_may_cause_a_failure() {
         workload
     ));
 }
+
+#[test]
+fn message_storm_is_not_excused_as_a_malformed_response() {
+    let anomaly = Anomaly::new(AnomalyKind::MessageStorm, "Failed.");
+    let check = CheckResult::from_anomaly("protocol", anomaly);
+    let mut checks = [check.with_category(CheckCategory::Protocol)];
+
+    apply_rules(&mut checks, "broadcast", true, &Stats::default());
+
+    assert_eq!(checks[0].verdict(), Verdict::Invalid);
+}
