@@ -444,7 +444,8 @@ fn predecessors_are_the_inverse_of_successors() {
     for isolation in [Isolation::Snapshot, Isolation::Serializable] {
         let rules = Rules::new(isolation, Precedence::RealTime);
         let view = View { graph, rules };
-        let (mut outgoing, mut incoming) = (BTreeSet::new(), BTreeSet::new());
+        let mut outgoing = BTreeSet::new();
+        let mut incoming = BTreeSet::new();
         for node in 0..view.node_count() as u32 {
             view.successors(node, |next, link| _ = outgoing.insert((node, link, next)));
             view.predecessors(node, |prior, link| _ = incoming.insert((prior, link, node)));
