@@ -6,6 +6,7 @@ use checker::report::{Anomaly, AnomalyCollector, CheckCategory, CheckResult, Evi
 use rustc_hash::FxHashSet;
 
 use super::crash_loops::CrashLoops;
+use super::maelstrom::MALFORMED_RESPONSES;
 use super::scenario::crash_site;
 use crate::event::{
     Event, MessageEventKind, NodeEvent, NodeEventKind, Problem, ProblemCategory, ProblemEvent,
@@ -96,8 +97,12 @@ impl ProblemLog {
         }
     }
 
-    /// Removes and returns the anomalies, in order of first occurrence.
+    /// Removes and returns the anomalies, in order of first occurrence. Malformed responses come
+    /// last, because a lenient run fails only for the others.
     pub(super) fn take_anomalies(&mut self) -> AnomalyCollector {
+        self.groups
+            .sort_by_key(|group| MALFORMED_RESPONSES.contains(&group.anomaly.kind));
+
         let mut anomalies = AnomalyCollector::new();
         for group in self.groups.drain(..) {
             anomalies.push(group.into_anomaly());

@@ -293,6 +293,17 @@ fn problems_are_grouped_by_kind_and_node() {
 }
 
 #[test]
+fn malformed_response_does_not_hide_a_later_problem() {
+    let mut run = events(echo_history());
+    run.push(problem("n0", Problem::UnsolicitedReply, 0));
+    run.push(problem("n1", Problem::PartialLine, 1));
+
+    let report = check_events(&run);
+    let first = &find_check(&report, "protocol").anomalies[0];
+    assert_eq!(first.kind, AnomalyKind::PartialLine);
+}
+
+#[test]
 fn unavailability_under_faults_is_unknown() {
     for (error, has_fault, expected) in [
         ("temporarily-unavailable", true, Verdict::Unknown),

@@ -15,6 +15,14 @@ use checker::{Guarantee, ModelKind, Settings, Verdict};
 use crate::checks::Stats;
 use crate::checks::side_channel::SIDE_CHANNEL;
 
+/// The protocol violations that Maelstrom treats as no response.
+pub(super) const MALFORMED_RESPONSES: [AnomalyKind; 4] = [
+    AnomalyKind::MissingInReplyTo,
+    AnomalyKind::BadInReplyTo,
+    AnomalyKind::UnsolicitedReply,
+    AnomalyKind::MalformedReply,
+];
+
 /// Returns the reason that Maelstrom accepts a history that violates `guarantee`, or `None` if
 /// Maelstrom also rejects it.
 pub(crate) fn history_pass_reason(
@@ -46,17 +54,13 @@ fn pass_reason(check: &CheckResult, workload: &str, stats: &Stats) -> Option<Str
     // Maelstrom's `stats` check requires one success per function. Only `echo` requires a response
     // to every request.
     let may_time_out = workload != "echo" && stats.by_f.values().all(|counts| counts.ok > 0);
-    let malformed_kinds = [
-        AnomalyKind::MissingInReplyTo,
-        AnomalyKind::BadInReplyTo,
-        AnomalyKind::UnsolicitedReply,
-        AnomalyKind::MalformedReply,
-    ];
 
     let reason = match check.name.as_str() {
         // A user's rule may have any name.
         _ if has_only(&[AnomalyKind::BrokenRule]) => return None,
-        "protocol" if has_only(&malformed_kinds) => "it treats a malformed response as no response",
+        "protocol" if has_only(&MALFORMED_RESPONSES) => {
+            "it treats a malformed response as no response"
+        }
         "progress" if may_time_out && has_only(&[AnomalyKind::NoAnswer, AnomalyKind::Stuck]) => {
             "it requires only one response to each kind of request"
         }
