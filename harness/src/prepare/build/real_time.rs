@@ -71,6 +71,10 @@ async fn wait_for_end(
                     stdout.append(b"\n");
                 }
             }
+            NodeEventKind::PartialLine(line) => {
+                stdout.append(&line);
+                stdout.append(b"\n");
+            }
             _ => {}
         }
     }
