@@ -216,13 +216,31 @@ pub(super) fn find_matching(project: &Project, pattern: &str) -> Result<SourceFi
     }
 
     match files.len() {
-        1 => Ok(files.remove(0)),
+        1 => check_language(project, files.remove(0)),
         0 => Err(PrepareError::new(
             PrepareErrorKind::NoProgram,
             format!("no program found: no file matches {pattern}"),
         )),
         _ => Err(ambiguous_error(&files.iter().collect::<Vec<_>>())),
     }
+}
+
+/// Fails if `file` is text that neither a recipe nor Linux can run.
+fn check_language(project: &Project, file: SourceFile) -> Result<SourceFile, PrepareError> {
+    let is_known = Language::detect_file(&project.root.join(&file.path)).is_some();
+    if is_known || file.text.contains('\0') {
+        return Ok(file);
+    }
+
+    let message = format!(
+        "{} is in a language that is not built automatically. Set `build` to the command that \
+         builds it, and `program` to the result. A script needs a `#!` line.",
+        file.path.display()
+    );
+    Err(PrepareError::new(
+        PrepareErrorKind::AmbiguousProgram,
+        message,
+    ))
 }
 
 /// Returns the files among `entries` that match `glob`.

@@ -253,6 +253,24 @@ fn lint_does_not_fail_a_rust_build() {
 }
 
 #[test]
+fn compile_error_in_a_dependency_is_not_graded() {
+    let env = require!(TestEnv::new());
+    for (name, dir) in [("own", "src"), ("theirs", "/registry/src/a/time-0.3.34")] {
+        let build = format!("printf 'error[E0282]: no type\\n --> {dir}/lib.rs:1:1'; exit 101");
+        env.write(
+            &format!("class/{name}/splitbrain.toml"),
+            &format!("build = {build:?}"),
+        );
+        env.write(&format!("class/{name}/echo.py"), ECHO);
+    }
+
+    assert_eq!(
+        grade_class(&env, ""),
+        ["build-failed", "machine-or-program"]
+    );
+}
+
+#[test]
 fn only_program_is_in_doubt_after_a_usage_error_but_not_after_a_crash() {
     let env = require!(TestEnv::new());
     for (name, start) in [("crash", "1 / 0"), ("usage", "exit('usage: --mode MODE')")] {
@@ -278,6 +296,17 @@ fn failed_build_is_in_doubt_next_to_sources_in_another_language() {
     assert_eq!(
         grade_class(&env, ""),
         ["main.c build-failed", "ambiguous-program"]
+    );
+}
+
+#[test]
+fn source_file_in_another_language_is_not_graded_even_if_it_is_named() {
+    let env = require!(TestEnv::new());
+    env.write("class/ada/Program.cs", "class Program {}");
+
+    assert_eq!(
+        grade_class(&env, "--program Program.cs"),
+        ["ambiguous-program"]
     );
 }
 

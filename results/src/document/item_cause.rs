@@ -75,7 +75,8 @@ impl ItemCause {
                 "If that build is reasonable, raise `--build-limit` or `--disk-limit`."
             }
             Self::NoProgram | Self::AmbiguousProgram => {
-                "Name the program with `--overrides FILE`, or ask for a new submission."
+                "Name the program and any build command with `--overrides FILE`, or ask for a new \
+                 submission."
             }
             Self::Unreadable | Self::WrongLayout => {
                 "Repair the files or ask for a new submission, and run the same command again."

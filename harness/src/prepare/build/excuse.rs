@@ -47,10 +47,15 @@ pub(crate) fn find_excuse(error: &CommandError, output: &str) -> Option<String> 
         });
     }
 
-    let line = [Lack::Space, Lack::Processes, Lack::Toolchain]
-        .iter()
-        .find_map(|lack| lack.find_in(output))?;
+    let lacks = [Lack::Space, Lack::Processes, Lack::Toolchain];
+    if let Some(line) = lacks.iter().find_map(|lack| lack.find_in(output)) {
+        return Some(format!(
+            "the build failed, perhaps because this machine lacks something: {line}"
+        ));
+    }
+
+    let name = Lack::Dependency.find_in(output)?;
     Some(format!(
-        "the build failed, perhaps because this machine lacks something: {line}"
+        "the dependency {name} does not compile. It may need another version of the compiler."
     ))
 }

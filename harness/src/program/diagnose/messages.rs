@@ -34,6 +34,8 @@ pub(crate) enum Lack {
     Space,
     /// A tool or a library, or a newer version of it, during a build.
     Toolchain,
+    /// A compiler that accepts the code of a dependency.
+    Dependency,
 }
 
 #[derive(Deserialize)]
