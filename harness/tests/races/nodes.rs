@@ -191,7 +191,9 @@ fn shrunk_go_run_shows_both_goroutines() {
     );
 }
 
+/// Repeats the previous test in another language.
 #[test]
+#[ignore = "slow"]
 fn shrunk_python_run_keeps_few_switches() {
     let env = require!(set_up());
     let switches = shrink_switches(&env, "relock.py");

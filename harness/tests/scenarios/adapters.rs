@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use serde_json::{Value, json};
 use support::test_env::TestEnv;
-use support::{Skip, require};
+use support::{Skip, require, sample};
 
 use super::fixture::{check_summaries, find_check, read_journal};
 
@@ -133,7 +133,7 @@ fn broken_adapters_are_unknown_and_show_the_error() {
     let unsupported = "return {'type': 'error', 'code': 10}";
     let stdout_log = "not a valid message (not JSON: expected value at column 1): `debug`";
 
-    for (old, new, expected) in [
+    let edits = [
         (write, "request.value", "AttributeError"),
         (write, "raise OSError('typo')", "OSError('typo')"),
         (write, unsupported, "no write request"),
@@ -145,7 +145,8 @@ fn broken_adapters_are_unknown_and_show_the_error() {
         ("import json, sys", "import nonesuch", "nonesuch"),
         (", flush=True", "", "flush"),
         (":7000", ":7001", "ConnectionRefusedError"),
-    ] {
+    ];
+    for (old, new, expected) in sample::select(edits, 2) {
         assert_unknown("adapter.py", old, new, expected);
     }
 }

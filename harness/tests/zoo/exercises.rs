@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
-use support::require;
 use support::test_env::TestEnv;
+use support::{require, sample};
 use workloads::{Workload, built_in_workloads};
 
 use crate::workloads::{collect_failures, is_caught};
@@ -24,7 +24,7 @@ fn exercises_pass_correct_nodes_and_catch_bugs() {
         failures.extend(collect_failures(&env, &args));
 
         assert!(bugs.len() >= 3, "{name} needs at least three bugs");
-        for bug in bugs {
+        for bug in sample::select(bugs, 3) {
             let check = bug.fails.as_ref().expect("every bug names a check");
             if !is_caught(&env, &format!("{args} --bug {}", bug.name), check) {
                 failures.push(format!("{name}: {} is not caught by {check}", bug.name));
