@@ -35,6 +35,7 @@ mod scenarios;
 #[cfg(target_os = "linux")]
 mod security;
 mod simulation;
+mod stored;
 mod suites {
     mod basic;
     mod clusters;

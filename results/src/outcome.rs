@@ -4,8 +4,9 @@ use std::path::{Path, PathBuf};
 
 use crate::campaign::{CampaignDir, CampaignDocument, MANIFEST_FILE, Records};
 use crate::document::{ClassDocument, GradeDocument, Submission, VerdictDocument};
+use crate::exit::Exit;
 use crate::run_dir::{
-    PLAN_FILE, RunDir, RunDirError, VERDICT_FILE, is_present, locate_grade, read_json,
+    PLAN_FILE, RunDir, RunDirError, VERDICT_FILE, is_present, locate_grade, read_document,
     read_verdict, resolve_subdir, write_json,
 };
 
@@ -94,7 +95,7 @@ impl CommandOutcome {
             ResultDocument::Class(read_class(&dir)?)
         } else if has_file(MANIFEST_FILE) {
             let records = CampaignDir(&dir).read()?;
-            let campaign = CampaignDocument::from_records(&records);
+            let campaign = CampaignDir(&dir).read_result(&records)?;
             ResultDocument::Campaign(Box::new(campaign), records)
         } else {
             return Err(RunDirError::NoResult { path: dir });
@@ -109,11 +110,21 @@ pub fn submission_dir(class_dir: &Path, submission: &Submission) -> PathBuf {
     class_dir.join(SUBMISSIONS_DIR).join(submission.dir_name())
 }
 
-/// Reads the saved grade of a submission. Returns `None` if it is missing or damaged.
-#[must_use]
-pub fn read_saved_grade(class_dir: &Path, submission: &Submission) -> Option<GradeDocument> {
-    let dir = resolve_submission_dir(class_dir, submission).ok()?;
-    read_grade(&dir).ok()
+/// Reads the saved grade of a submission, if it has one.
+///
+/// # Errors
+///
+/// Fails if the grade cannot be read, is damaged, or has a later format.
+pub fn read_saved_grade(
+    class_dir: &Path,
+    submission: &Submission,
+) -> Result<Option<GradeDocument>, RunDirError> {
+    let dir = resolve_submission_dir(class_dir, submission)?;
+    match read_grade(&dir) {
+        // A running command may delete the file at any time.
+        Err(error) if error.exit_code() == Exit::NoInput => Ok(None),
+        result => result.map(Some),
+    }
 }
 
 /// Atomically writes [`GRADE_FILE`] in `dir`.
@@ -129,7 +140,7 @@ pub fn write_class_file(dir: &Path, class: &ClassDocument) -> Result<(), RunDirE
 /// Reads [`CLASS_FILE`] in `dir` as it is stored. Its paths and commands are untrusted, so use
 /// [`CommandOutcome::open`] to show it.
 pub fn read_class_file(dir: &Path) -> Result<ClassDocument, RunDirError> {
-    read_json(&dir.join(CLASS_FILE))
+    read_document(&dir.join(CLASS_FILE))
 }
 
 fn resolve_submission_dir(
@@ -143,7 +154,7 @@ fn resolve_submission_dir(
 }
 
 fn read_grade(dir: &Path) -> Result<GradeDocument, RunDirError> {
-    let mut grade = read_json(&dir.join(GRADE_FILE))?;
+    let mut grade = read_document(&dir.join(GRADE_FILE))?;
     locate_grade(&mut grade, dir)?;
     Ok(grade)
 }
@@ -157,7 +168,7 @@ fn read_class(dir: &Path) -> Result<ClassDocument, RunDirError> {
         locate_grade(&mut submission.grade, &grade_dir)?;
 
         if !submission.is_finished()
-            && let Some(grade) = read_saved_grade(dir, submission)
+            && let Some(grade) = read_saved_grade(dir, submission)?
         {
             submission.grade = grade;
         }

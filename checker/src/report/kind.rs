@@ -2,7 +2,11 @@
 
 use std::fmt;
 
+use arrayvec::ArrayString;
 use serde::{Deserialize, Serialize};
+
+/// The maximum length of the id of a kind.
+const MAX_ID_BYTES: usize = 40;
 
 /// One row of the catalogue.
 struct KindDef {
@@ -13,6 +17,16 @@ struct KindDef {
     example: &'static str,
     hint: &'static str,
 }
+
+/// The row of [`AnomalyKind::Unlisted`].
+static UNLISTED: KindDef = KindDef {
+    id: "",
+    label: "",
+    rule: "",
+    meaning: "Another version of Splitbrain reported this kind of anomaly.",
+    example: "",
+    hint: "",
+};
 
 macro_rules! anomaly_kinds {
     ($($(#[$attribute:meta])* $kind:ident = $id:literal {
@@ -27,26 +41,31 @@ macro_rules! anomaly_kinds {
         #[non_exhaustive]
         pub enum AnomalyKind {
             $(#[doc = $meaning] $(#[$attribute])* $kind,)+
+            /// The id in a document from another version, which this catalogue does not have.
+            #[doc(hidden)]
+            Unlisted(ArrayString<MAX_ID_BYTES>),
         }
 
         impl AnomalyKind {
             /// All kinds, grouped by topic, including those of the harness.
             #[doc(hidden)]
             pub const ALL: &'static [Self] = &[$(Self::$kind,)+];
-        }
 
-        /// The rows of the catalogue, indexed by [`AnomalyKind`].
-        static DEFS: &[KindDef] = &[
-            $(KindDef {
-                id: $id,
-                // The label if the row has one, and otherwise the id.
-                label: [$($label,)? $id][0],
-                rule: concat!($($rule)?),
-                meaning: $meaning,
-                example: concat!($($example)?),
-                hint: concat!($($hint)?),
-            },)+
-        ];
+            /// Returns the row of the catalogue.
+            fn def(&self) -> &'static KindDef {
+                match self {
+                    $(Self::$kind => &KindDef {
+                        id: $id,
+                        label: concat!($($label)?),
+                        rule: concat!($($rule)?),
+                        meaning: $meaning,
+                        example: concat!($($example)?),
+                        hint: concat!($($hint)?),
+                    },)+
+                    Self::Unlisted(_) => &UNLISTED,
+                }
+            }
+        }
     };
 }
 
@@ -95,14 +114,26 @@ impl AnomalyKind {
 
     /// Returns the id, such as `stale-read`.
     #[must_use]
-    pub fn as_str(self) -> &'static str {
+    pub fn as_str(&self) -> &str {
+        match self {
+            Self::Unlisted(id) => id,
+            _ => self.def().id,
+        }
+    }
+
+    /// Returns the id of a kind that the catalogue has.
+    #[cfg(test)]
+    pub(crate) fn listed_id(self) -> &'static str {
         self.def().id
     }
 
     /// Returns the label that starts a summary, such as `Stale read`, or the id if there is none.
     #[must_use]
-    pub fn label(self) -> &'static str {
-        self.def().label
+    pub fn label(&self) -> &str {
+        match self.def().label {
+            "" => self.as_str(),
+            label => label,
+        }
     }
 
     /// Returns the requirement that the anomaly breaks, unless that depends on the workload.
@@ -133,10 +164,6 @@ impl AnomalyKind {
     pub fn hint(self) -> &'static str {
         self.def().hint
     }
-
-    fn def(self) -> &'static KindDef {
-        &DEFS[self as usize]
-    }
 }
 
 impl fmt::Display for AnomalyKind {
@@ -154,14 +181,24 @@ impl Serialize for AnomalyKind {
 impl<'de> Deserialize<'de> for AnomalyKind {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let id = String::deserialize(deserializer)?;
-        let unknown = || serde::de::Error::custom(format!("unknown anomaly type `{id}`"));
-        Self::from_id(&id).ok_or_else(unknown)
+        if let Some(kind) = Self::from_id(&id) {
+            return Ok(kind);
+        }
+
+        // Reports print an id without escaping it.
+        let is_id_byte = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
+        match ArrayString::from(&id) {
+            Ok(id) if id.bytes().all(is_id_byte) => Ok(Self::Unlisted(id)),
+            _ => Err(serde::de::Error::custom(format!(
+                "invalid anomaly type {id:?}"
+            ))),
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::AnomalyKind;
+    use super::{AnomalyKind, MAX_ID_BYTES};
     use crate::budget::Budget;
     use crate::consistency::build_level_report;
     use crate::history::{History, read_diagram};
@@ -171,7 +208,19 @@ mod tests {
     fn ids_are_unique() {
         for kind in AnomalyKind::ALL {
             assert_eq!(AnomalyKind::from_id(kind.as_str()), Some(*kind));
+            assert!(kind.as_str().len() <= MAX_ID_BYTES, "{kind}");
         }
+    }
+
+    #[test]
+    fn id_of_another_version_is_kept() {
+        let json = r#""former-name""#;
+
+        let kind: AnomalyKind = serde_json::from_str(json).unwrap();
+
+        assert_eq!(kind.label(), "former-name");
+        assert_eq!(serde_json::to_string(&kind).unwrap(), json);
+        assert!(serde_json::from_str::<AnomalyKind>(r#""<b>""#).is_err());
     }
 
     #[test]

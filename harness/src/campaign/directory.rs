@@ -1,6 +1,5 @@
 //! Finds, loads, merges and finalizes campaign directories.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use results::Exit;
@@ -33,13 +32,11 @@ pub(crate) fn merge(
         shard: Shard::WHOLE,
         ..CampaignDir(&shards[0]).read_manifest()?
     };
-    let mut merged = Records {
-        manifest: manifest.clone(),
-        runs: BTreeMap::new(),
-    };
+    let mut merged = Records::new(manifest.clone());
     let mut runs = Vec::new();
     for shard_path in shards {
         let shard = CampaignDir(shard_path).read()?;
+        refuse_damage(shard_path, &shard)?;
         for run in shard.runs.values() {
             runs.push((CampaignDir(shard_path), run.clone()));
         }
@@ -51,7 +48,7 @@ pub(crate) fn merge(
     let path = result_dir(paths.out, &format!("campaign-{}", manifest.name), Seed(0))?;
     let dir = CampaignDir(&path);
     let lock = DirLock::acquire(&path)?;
-    let existing = load_existing_records(dir, &manifest)?;
+    let existing = load_existing_records(dir, &manifest, reporter)?;
     dir.write(&existing)?;
 
     for (shard_dir, run) in runs {
@@ -74,6 +71,16 @@ pub(crate) fn merge(
     let previous = choose_previous(dir, &merged.manifest, paths.compare.as_deref())?;
     let outcome = finish(dir, merged, previous.as_deref(), reporter)?;
     Ok((outcome, lock))
+}
+
+/// Fails if some `records` of the campaign in `dir` could not be read.
+pub(crate) fn refuse_damage(dir: &Path, records: &Records) -> Result<(), FatalError> {
+    let Some(damage) = records.describe_damage() else {
+        return Ok(());
+    };
+    let dir = dir.display();
+    let hint = format!("To repeat them, resume the campaign with --out {dir}.");
+    Err(FatalError::new(Exit::BadData, format!("{dir}/{damage}")).with_hint(&hint))
 }
 
 /// Finds the directory of an unfinished campaign with the same plan that no other process has
@@ -110,6 +117,7 @@ fn link_run_files(from: &Path, to: &Path) -> std::io::Result<()> {
 pub(super) fn load_existing_records(
     dir: CampaignDir<'_>,
     manifest: &Manifest,
+    reporter: &dyn Reporter,
 ) -> Result<Records, FatalError> {
     let CampaignDir(path) = dir;
     let reject = |reason: &str| {
@@ -126,13 +134,10 @@ pub(super) fn load_existing_records(
         if !is_empty {
             return reject("is not empty and does not contain a campaign");
         }
-        return Ok(Records {
-            manifest: manifest.clone(),
-            runs: BTreeMap::new(),
-        });
+        return Ok(Records::new(manifest.clone()));
     }
 
-    let records = dir.read()?;
+    let mut records = dir.read()?;
     if records.manifest.plan_hash != manifest.plan_hash {
         return Err(plan_mismatch_error(path, "this campaign").with_hint("Choose another --out."));
     }
@@ -141,6 +146,11 @@ pub(super) fn load_existing_records(
             "already contains shard {}",
             records.manifest.shard
         ));
+    }
+
+    if let Some(damage) = records.describe_damage() {
+        reporter.info(&format!("{}/{damage}", path.display()));
+        records.damaged_lines.clear();
     }
     Ok(records)
 }

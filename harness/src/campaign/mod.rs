@@ -29,7 +29,7 @@ use crate::program::Program;
 use crate::run::store::result_dir;
 use crate::workers::{Batch, EventLog, Executor, ProgressLine, TaskResult, WorkerError};
 pub(crate) use calibration::CalibrationTask;
-pub(crate) use directory::{CampaignPaths, merge};
+pub(crate) use directory::{CampaignPaths, merge, refuse_damage};
 pub(crate) use plan::CampaignPlan;
 pub(crate) use shard::detect_shard;
 pub(crate) use tasks::RunTask;
@@ -63,7 +63,7 @@ pub(crate) fn run(
     let dir = CampaignDir(&path);
     let lock = DirLock::acquire(&path)?;
 
-    let mut records = directory::load_existing_records(dir, manifest)?;
+    let mut records = directory::load_existing_records(dir, manifest, &*executor.reporter)?;
     records.manifest.ended.clear();
     if !records.runs.is_empty() {
         let kept_runs = records.runs.values().filter(|run| !run.machine_failed);

@@ -6,7 +6,9 @@ use checker::formatting::pluralize;
 use clap::{ArgGroup, Args};
 use results::campaign::MANIFEST_FILE;
 use results::quote::escape_and_truncate_middle;
-use results::run_dir::{DirLock, PLAN_FILE, SHRUNK_DIR, disk_usage, remove_tree};
+use results::run_dir::{
+    DirLock, PLAN_FILE, RunDir, RunDirError, SHRUNK_DIR, disk_usage, remove_tree,
+};
 use results::store::{self, IndexedRun, RetentionPolicy, RunFilter, StoreEntry};
 use results::{Exit, render};
 use serde_json::json;
@@ -86,7 +88,21 @@ pub(crate) fn unpack_if_bundle(run: &Path) -> Result<PathBuf, FatalError> {
 
     let dir = result_dir(None, "received", Seed(0))?;
     if let Err(error) = store::unpack(run, &dir) {
+        let opened = RunDir::open(&dir);
         remove_tree(&dir)?;
+        // A later format may have further entries.
+        if let Err(RunDirError::UnsupportedFormat {
+            expected, format, ..
+        }) = opened
+        {
+            let path = run.to_owned();
+            return Err(RunDirError::UnsupportedFormat {
+                path,
+                expected,
+                format,
+            }
+            .into());
+        }
         return Err(FatalError::new(
             Exit::BadData,
             format!("{} is not a valid run bundle: {error}", run.display()),

@@ -7,8 +7,9 @@ use results::run_dir::{RunDirError, SCENARIO_FILE, WORKLOAD_FILE};
 use vtime::World;
 use workloads::Scenario;
 
+use super::auth_tag::TaggedJson;
 use super::clock::SelectedClock;
-use super::{RunLocation, auth_tag, environment, plan_file};
+use super::{RunLocation, environment, plan_file};
 use crate::driver::RunSpec;
 use crate::program::sandbox_policy::file_modes;
 use crate::program::{Program, Settings};
@@ -22,10 +23,19 @@ pub(super) struct RunEnvironment {
 impl RunEnvironment {
     /// Updates the tag of the document, and writes it.
     fn save(&mut self, directory: &RunDir, settings: &Settings) -> Result<(), RunDirError> {
-        self.document.auth_tag =
-            auth_tag::environment_tag(self.plan_tag.as_deref(), &self.document, settings);
+        tag_environment(&mut self.document, self.plan_tag.as_deref(), settings);
         directory.write_environment(&self.document)
     }
+}
+
+/// Updates the tag of the environment of a plan.
+pub(super) fn tag_environment(
+    environment: &mut EnvironmentDocument,
+    plan_tag: Option<&str>,
+    settings: &Settings,
+) {
+    let json = TaggedJson::from_document(environment);
+    environment.auth_tag = plan_tag.and_then(|plan_tag| json.environment_tag(plan_tag, settings));
 }
 
 /// Creates the run directory with everything that is known before the run, which may be killed.

@@ -2,16 +2,17 @@
 
 use std::path::{Path, PathBuf};
 
-use engine::plan::{Plan, PlanError};
+use engine::plan::{Plan, PlanError, Trust};
 use results::Exit;
 use results::outcome::{CLASS_FILE, EXPORT_DIR, GRADE_FILE};
 use results::run_dir::{
     ENVIRONMENT_FILE, NODES_DIR, PLAN_FILE, PROGRAMS_DIR, RunDirError, read_schema, read_text,
 };
+use serde::Deserialize;
 use workloads::event::RUN_FORMAT;
 use workloads::syntax::FileErrors;
 
-use super::auth_tag::{plan_tag, stored_plan_tag};
+use super::auth_tag::TaggedJson;
 use crate::program::sandbox_policy::is_shared;
 use crate::program::{Program, Settings, split_entry};
 
@@ -83,7 +84,7 @@ pub(super) fn to_portable(plan: &Plan, settings: &Settings) -> Plan {
 
     plan.trust = settings.trust();
     plan.private_paths.clone_from(&settings.private_paths);
-    plan.auth_tag = stored_plan_tag(&plan, settings);
+    plan.auth_tag = TaggedJson::from_document(&plan).plan_tag(settings);
     plan
 }
 
@@ -97,22 +98,49 @@ fn to_relative(path: &Path, cwd: &Path) -> Option<PathBuf> {
     Some(Path::new(".").join(relative).components().collect())
 }
 
+/// A plan from a file.
+#[derive(Debug, Clone)]
+pub(crate) struct StoredPlan {
+    pub(crate) plan: Plan,
+    /// The contents of the file, which show who has recorded it.
+    pub(crate) json: TaggedJson,
+}
+
+/// The field in which commit 0dda7570 recorded the trust.
+#[derive(Deserialize)]
+struct FormerTrust {
+    is_graded: bool,
+}
+
 /// Reads a plan and validates it, because it may have been edited. `workload_text` replaces its
 /// workload or scenario.
-pub(crate) fn load(path: &Path, workload_text: Option<String>) -> Result<Plan, OpenRunError> {
+pub(crate) fn load(path: &Path, workload_text: Option<String>) -> Result<StoredPlan, OpenRunError> {
     let format = read_schema(path)?;
     let path = path.to_owned();
     if format.as_deref() != Some(RUN_FORMAT) {
-        return Err(RunDirError::UnsupportedFormat { path, format }.into());
+        return Err(RunDirError::UnsupportedFormat {
+            path,
+            expected: RUN_FORMAT,
+            format,
+        }
+        .into());
     }
 
-    let json = read_text(&path)?;
-    let mut plan: Plan = match serde_json::from_slice(json.as_bytes()) {
+    let text = read_text(&path)?;
+    let mut plan: Plan = match serde_json::from_slice(text.as_bytes()) {
         Ok(plan) => plan,
         Err(source) => return Err(OpenRunError::MalformedPlan { path, source }),
     };
-    if let Some(text) = workload_text {
+    if let Ok(FormerTrust { is_graded: true }) = serde_json::from_slice(text.as_bytes()) {
+        plan.trust = plan.trust.max(Trust::Graded);
+    }
+
+    let mut json = TaggedJson::parse(&text);
+    if let Some(text) = workload_text
+        && plan.options.workload_text.as_deref() != Some(&text)
+    {
         plan.options.workload_text = Some(text.into());
+        json = json.without_tag();
     }
 
     if let Some(text) = &plan.options.workload_text {
@@ -124,7 +152,7 @@ pub(crate) fn load(path: &Path, workload_text: Option<String>) -> Result<Plan, O
     }
 
     match plan.validate() {
-        Ok(()) => Ok(plan),
+        Ok(()) => Ok(StoredPlan { plan, json }),
         Err(source) => Err(OpenRunError::InvalidPlan { path, source }),
     }
 }
@@ -168,11 +196,6 @@ fn holds_program_files(dir: &Path) -> bool {
     let is_grade = |dir: &Path| dir.join(GRADE_FILE).exists() || dir.join(CLASS_FILE).exists();
     let names = [PROGRAMS_DIR, NODES_DIR, EXPORT_DIR];
     names.iter().any(|name| dir.ends_with(name)) && dir.ancestors().skip(1).any(is_grade)
-}
-
-/// Returns whether the plan's tag shows that the current user has run exactly this plan.
-pub(crate) fn is_own(plan: &Plan, settings: &Settings) -> bool {
-    plan.auth_tag.is_some() && plan.auth_tag == plan_tag(plan, settings)
 }
 
 /// Returns the program that a plan names.

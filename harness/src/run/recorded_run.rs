@@ -9,9 +9,9 @@ use results::run_dir::{NODES_DIR, PLAN_FILE, RunDirError, read_text};
 use results::{RunDir, VerdictDocument};
 use workloads::{ModelLaunchError, ModelLauncher};
 
-use super::auth_tag::environment_tag;
-use super::plan_file;
+use super::auth_tag::TaggedJson;
 pub use super::plan_file::OpenRunError;
+use super::plan_file::{self, StoredPlan};
 use crate::program::environment::RecordedVariables;
 use crate::program::sandbox_policy::SandboxFactory;
 use crate::program::{Program, Settings, split_entry};
@@ -27,6 +27,10 @@ pub struct RecordedRun {
     pub verdict: Option<VerdictDocument>,
     /// The contents of `environment.json`.
     pub environment: EnvironmentDocument,
+    /// The plan as it is stored.
+    pub(crate) plan_json: TaggedJson,
+    /// The environment as it is stored.
+    pub(super) environment_json: TaggedJson,
 }
 
 impl RecordedRun {
@@ -56,11 +60,16 @@ impl RecordedRun {
             None => None,
         };
 
+        let StoredPlan { plan, json } =
+            plan_file::load(&directory.path().join(PLAN_FILE), definition)?;
+        let (environment, environment_text) = directory.read_environment_with_text()?;
         Ok(Self {
-            plan: plan_file::load(&directory.path().join(PLAN_FILE), definition)?,
-            verdict,
-            environment: directory.read_environment()?,
             directory,
+            plan,
+            verdict,
+            environment,
+            plan_json: json,
+            environment_json: TaggedJson::parse(&environment_text),
         })
     }
 
@@ -226,10 +235,8 @@ impl RecordedRun {
     /// plan, workload, scenario and environment.
     #[must_use]
     pub fn is_recorded_by_current_user(&self, settings: &Settings) -> bool {
-        let expected = environment_tag(self.plan.auth_tag.as_deref(), &self.environment, settings);
-        plan_file::is_own(&self.plan, settings)
-            && expected.is_some()
-            && self.environment.auth_tag == expected
+        self.environment_json
+            .is_own_environment(&self.plan_json, settings)
     }
 
     /// Returns the launcher for commands that only read the run. A foreign run starts no model.

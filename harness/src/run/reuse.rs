@@ -6,8 +6,10 @@ use checker::report::Verdict;
 use results::document::VerdictDocument;
 use results::run_dir::{RunDir, link_tree};
 
+use super::auth_tag::TaggedJson;
+use super::files::tag_environment;
 use super::recorded_run::RecordedRun;
-use super::{RunLocation, RunRequest, auth_tag, plan_file, recheck, replay_command};
+use super::{RunLocation, RunRequest, plan_file, recheck, replay_command};
 use crate::program::Settings;
 
 /// Creates the run of `request` from `earlier`, if their requests differ only in what is checked.
@@ -31,11 +33,10 @@ pub(crate) fn reuse_run(
 
     let mut recorded = RecordedRun::open(Path::new(&earlier.run_dir)).ok()?;
     recorded.plan = plan_file::to_portable(&request.to_plan().ok()?, settings);
-    recorded.environment.auth_tag = auth_tag::environment_tag(
-        recorded.plan.auth_tag.as_deref(),
-        &recorded.environment,
-        settings,
-    );
+    let plan_tag = recorded.plan.auth_tag.as_deref();
+    tag_environment(&mut recorded.environment, plan_tag, settings);
+    recorded.plan_json = TaggedJson::from_document(&recorded.plan);
+    recorded.environment_json = TaggedJson::from_document(&recorded.environment);
 
     let mut verdict = earlier.clone();
     if earlier_request.options != request.options {
@@ -73,8 +74,7 @@ fn write_copy(
     // The plan comes first, because it marks the directory as a run that may be replaced.
     copy.write_plan(&plan).ok()?;
     environment.parent_dir = copy.parent_dir();
-    environment.auth_tag =
-        auth_tag::environment_tag(plan.auth_tag.as_deref(), &environment, settings);
+    tag_environment(&mut environment, plan.auth_tag.as_deref(), settings);
     copy.write_environment(&environment).ok()?;
     copy.write_verdict(verdict).ok()?;
     link_tree(directory.path(), dir).ok()

@@ -34,13 +34,13 @@ pub(crate) fn assert_links_resolve(page: &Path) {
 }
 
 /// A running `splitbrain serve`, which is killed when this is dropped.
-struct Server {
+pub(crate) struct Server {
     process: Child,
     url: String,
 }
 
 impl Server {
-    fn start(env: &TestEnv, dir: &str) -> Self {
+    pub(crate) fn start(env: &TestEnv, dir: &str) -> Self {
         let mut process = env
             .command(&format!("exec splitbrain serve {dir} --port 0"))
             .stdout(Stdio::piped())
@@ -76,7 +76,7 @@ impl Server {
         format!("/{token}{path}")
     }
 
-    fn get(&self, path: &str) -> String {
+    pub(crate) fn get(&self, path: &str) -> String {
         self.request(&self.with_token(path), "localhost")
     }
 

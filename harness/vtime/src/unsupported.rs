@@ -77,6 +77,7 @@ impl World {
         fn has_user_quit() -> bool;
         fn pdb_prompt_count() -> u64;
         fn aliases() -> &PathAliases;
+        fn opened_dirs() -> &BTreeSet<PathBuf>;
         fn opened_files() -> &BTreeSet<PathBuf>;
         fn used_paths() -> &BTreeMap<OsString, bool>;
         fn is_self_contained(usize) -> bool;

@@ -44,8 +44,13 @@ impl Sum for Coverage {
 
 impl Coverage {
     /// Returns one sentence about the work and the faults, and one about any recoveries from them.
+    /// Returns none without any counts, which is how the records of some versions look.
     #[must_use]
     pub fn describe(&self) -> Vec<String> {
+        if *self == Self::default() {
+            return Vec::new();
+        }
+
         let mut counts = Vec::new();
         if self.ops > 0 {
             counts.push(pluralize(self.ops, "successful operation"));

@@ -1,7 +1,6 @@
 //! The on-disk layout of a campaign. It survives a kill at any point: records are appended, a
-//! truncated line is ignored, and all other writes are atomic replacements.
+//! cut last line is ignored, and all other writes are atomic replacements.
 
-use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufReader, ErrorKind, Write};
 use std::path::{Path, PathBuf};
@@ -9,12 +8,13 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::changes::Changes;
-use super::document::CampaignDocument;
+use super::document::{CampaignDocument, StoredVerdicts};
+use super::migrate;
 use super::records::{Manifest, Records, RunRecord};
 use crate::document::VerdictDocument;
 use crate::run_dir::{
-    RunDirError, open_regular_file, read_json, read_line, read_verdict, readable_entries,
-    resolve_subdir, write_atomically, write_json,
+    RunDirError, check_format, is_present, open_regular_file, read_json, read_line, read_text,
+    read_verdict, readable_entries, resolve_subdir, write_atomically, write_json,
 };
 
 /// The maximum size of the records file, enough for about ten million runs.
@@ -31,14 +31,20 @@ const CHANGES_FILE: &str = "changes.json";
 /// The name of the directory that contains the run directories, each named after its run ID.
 pub const RUNS_DIR: &str = "runs";
 
+/// The format of the manifest and the records.
+const FORMAT: &str = "splitbrain/campaign-manifest/1";
+
 /// The contents of [`MANIFEST_FILE`]. It is read in two parts, because a flattened field cannot be
 /// deserialized if it has a float and `serde_json` uses arbitrary precision.
 #[derive(Serialize, Deserialize)]
 struct StoredManifest<M> {
+    /// A manifest without this field has version 1.
+    schema: Option<String>,
     #[serde(flatten)]
     manifest: M,
     /// The number of records when the file was written. With a time budget, nothing else reveals
     /// that some were lost.
+    #[serde(default)]
     record_count: usize,
 }
 
@@ -65,17 +71,35 @@ impl CampaignDir<'_> {
     ///
     /// Fails if the manifest is missing or invalid.
     pub fn read_manifest(self) -> Result<Manifest, RunDirError> {
-        let path = self.0.join(MANIFEST_FILE);
-        let manifest: Manifest = read_json(&path)?;
-        manifest.validate().map_err(|reason| RunDirError::Parse {
-            path,
-            source: serde::de::Error::custom(reason),
-        })?;
-        Ok(manifest)
+        Ok(self.read_stored_manifest()?.manifest)
     }
 
-    /// Reads the manifest and the run records, skipping truncated or malformed lines. A campaign
-    /// that has lost records counts as unfinished.
+    fn read_stored_manifest(self) -> Result<StoredManifest<Manifest>, RunDirError> {
+        let path = self.0.join(MANIFEST_FILE);
+        let text = read_text(&path)?;
+        let corrupt = |source| RunDirError::Parse {
+            path: path.clone(),
+            source,
+        };
+
+        let stored: StoredManifest<()> =
+            serde_json::from_slice(text.as_bytes()).map_err(corrupt)?;
+        check_format(&path, stored.schema.as_deref().unwrap_or(FORMAT), FORMAT)?;
+        let manifest: Manifest = serde_json::from_slice(text.as_bytes())
+            .or_else(|error| migrate::manifest(&text).ok_or(error))
+            .map_err(corrupt)?;
+        manifest
+            .validate()
+            .map_err(|reason| corrupt(serde::de::Error::custom(reason)))?;
+        Ok(StoredManifest {
+            schema: stored.schema,
+            manifest,
+            record_count: stored.record_count,
+        })
+    }
+
+    /// Reads the manifest and the run records. A campaign that has lost records counts as
+    /// unfinished.
     ///
     /// # Errors
     ///
@@ -84,22 +108,31 @@ impl CampaignDir<'_> {
     /// writes to it.
     pub fn read(self) -> Result<Records, RunDirError> {
         resolve_subdir(self.0, RUNS_DIR)?;
-        let stored: StoredManifest<()> = read_json(&self.0.join(MANIFEST_FILE))?;
-        let mut records = Records {
-            manifest: self.read_manifest()?,
-            runs: BTreeMap::new(),
-        };
+        let stored = self.read_stored_manifest()?;
+        let mut records = Records::new(stored.manifest);
         let path = self.0.join(RECORDS_FILE);
         if let Err(error) = read_runs(&path, &mut records)
             && error.kind() != ErrorKind::NotFound
         {
             return Err(RunDirError::read(&path)(error));
         }
+        migrate::complete_faults(&mut records);
 
         if records.runs.len() < stored.record_count {
             records.manifest.ended.clear();
         }
         Ok(records)
+    }
+
+    /// Returns the result of `records`. A finished campaign keeps the verdicts that it has stored.
+    pub(crate) fn read_result(self, records: &Records) -> Result<CampaignDocument, RunDirError> {
+        let mut document = CampaignDocument::from_records(records);
+        let path = self.0.join(CAMPAIGN_FILE);
+        let is_finished = !records.manifest.ended.is_empty() && records.damaged_lines.is_empty();
+        if is_finished && is_present(&path) {
+            read_json::<StoredVerdicts>(&path)?.apply_to(&mut document);
+        }
+        Ok(document)
     }
 
     /// Writes the manifest, the records sorted by cell and run number, and the campaign's verdict.
@@ -110,6 +143,7 @@ impl CampaignDir<'_> {
     /// Fails if a file cannot be written.
     pub fn write(self, records: &Records) -> Result<CampaignDocument, RunDirError> {
         let stored = StoredManifest {
+            schema: Some(FORMAT.to_owned()),
             manifest: &records.manifest,
             record_count: records.runs.len(),
         };
@@ -182,19 +216,25 @@ impl CampaignDir<'_> {
     }
 }
 
-/// Adds the valid lines of a records file to `records`.
+/// Adds the lines of a records file to `records`.
 fn read_runs(path: &Path, records: &mut Records) -> io::Result<()> {
     let mut reader = BufReader::new(open_regular_file(path, MAX_RECORDS_BYTES)?);
     let mut line = Vec::new();
-    loop {
+    for number in 1.. {
         read_line(&mut reader, &mut line)?;
         if line.is_empty() {
-            return Ok(());
+            break;
         }
-        if let Ok(run) = serde_json::from_slice(&line) {
-            records.insert(run);
+
+        let record = serde_json::from_slice(&line).ok();
+        match record.or_else(|| migrate::record(&line)) {
+            Some(record) if records.accepts(&record) => records.insert(record),
+            // A kill or a full disk has cut the last line.
+            None if !line.ends_with(b"\n") => {}
+            _ => records.damaged_lines.push(number),
         }
     }
+    Ok(())
 }
 
 fn to_json_line(record: &RunRecord) -> Vec<u8> {

@@ -87,6 +87,10 @@ impl CampaignDocument {
             verdict = Verdict::Unknown;
             summary = describe_failed_control(control);
         }
+        if let Some(damage) = records.describe_damage() {
+            verdict = verdict.max(Verdict::Unknown);
+            summary = format!("{damage} {summary}");
+        }
 
         let failures = cells.iter().map(|result| (&result.cell, &result.failures));
         Self {
@@ -104,6 +108,36 @@ impl CampaignDocument {
             anomalies: AnomalyCount::from_cells(failures),
             cells,
             controls,
+        }
+    }
+}
+
+/// The part of a stored [`CampaignDocument`] that a later version might derive differently.
+#[derive(Deserialize)]
+pub(super) struct StoredVerdicts {
+    results_hash: String,
+    verdict: Verdict,
+    summary: String,
+    void: bool,
+    cells: Vec<StoredCell>,
+}
+
+#[derive(Deserialize)]
+struct StoredCell {
+    verdict: Verdict,
+}
+
+impl StoredVerdicts {
+    /// Replaces the verdicts of `document`, unless it is about other runs.
+    pub(super) fn apply_to(self, document: &mut CampaignDocument) {
+        if self.results_hash != document.results_hash || self.cells.len() != document.cells.len() {
+            return;
+        }
+        document.verdict = self.verdict;
+        document.summary = self.summary;
+        document.void = self.void;
+        for (cell, stored) in document.cells.iter_mut().zip(self.cells) {
+            cell.verdict = stored.verdict;
         }
     }
 }

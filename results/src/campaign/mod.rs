@@ -13,6 +13,7 @@ mod coverage;
 mod directory;
 mod document;
 mod fault_table;
+mod migrate;
 mod records;
 #[cfg(test)]
 pub(crate) mod tests;

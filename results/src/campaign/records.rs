@@ -6,11 +6,13 @@ use std::ops::Range;
 use std::str::FromStr;
 
 use checker::Verdict;
+use checker::formatting::format_truncated_list;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use workloads::campaign::Injection;
 
 use super::coverage::Coverage;
+use super::directory::RECORDS_FILE;
 use super::triggers::Diagnosis;
 use crate::document::{FindingKey, as_pairs};
 
@@ -339,18 +341,52 @@ pub struct Records {
     pub manifest: Manifest,
     /// The run records, by cell index and run number.
     pub runs: BTreeMap<(usize, u32), RunRecord>,
+    /// The numbers of the lines in the file of the records that could not be read.
+    pub damaged_lines: Vec<u64>,
 }
 
 impl Records {
-    /// Inserts a record. Ignores it if its ID is not hexadecimal, the run was not planned, or it
-    /// does not [outrank](RunRecord::outranks) the existing record of the run.
-    pub fn insert(&mut self, record: RunRecord) {
+    /// Creates the records of a campaign that has no runs yet.
+    #[must_use]
+    pub fn new(manifest: Manifest) -> Self {
+        Self {
+            manifest,
+            runs: BTreeMap::new(),
+            damaged_lines: Vec::new(),
+        }
+    }
+
+    /// Returns whether the run was planned, and has a hexadecimal ID.
+    pub(super) fn accepts(&self, record: &RunRecord) -> bool {
         // The ID is used as a directory name, and records from other machines are untrusted.
         let is_valid_id =
             !record.id.is_empty() && record.id.bytes().all(|byte| byte.is_ascii_hexdigit());
         let cell = self.manifest.cells.get(record.cell);
         let is_planned = cell.is_some_and(|cell| record.number < cell.planned);
-        if !is_valid_id || !is_planned {
+        is_valid_id && is_planned
+    }
+
+    /// Returns a sentence that names the damaged lines, if there are any.
+    #[must_use]
+    pub fn describe_damage(&self) -> Option<String> {
+        const MAX_LISTED_LINES: usize = 5;
+
+        let noun = match self.damaged_lines.len() {
+            0 => return None,
+            1 => "line",
+            _ => "lines",
+        };
+        let numbers = self.damaged_lines.iter().map(u64::to_string);
+        let list = format_truncated_list(numbers, MAX_LISTED_LINES);
+        Some(format!(
+            "{RECORDS_FILE} is corrupt at {noun} {list}, so runs are missing."
+        ))
+    }
+
+    /// Inserts a record. Ignores it if its ID is not hexadecimal, the run was not planned, or it
+    /// does not [outrank](RunRecord::outranks) the existing record of the run.
+    pub fn insert(&mut self, record: RunRecord) {
+        if !self.accepts(&record) {
             return;
         }
 

@@ -36,10 +36,7 @@ pub(crate) fn sample_records(verdicts: [&str; 3]) -> Records {
         origin: Origin::default(),
     };
 
-    let mut records = Records {
-        manifest,
-        runs: [].into(),
-    };
+    let mut records = Records::new(manifest);
     for (cell, letters) in verdicts.iter().enumerate() {
         for (number, letter) in (0..).zip(letters.chars()) {
             let verdict = match letter {

@@ -3,8 +3,6 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use workloads::event::RUN_FORMAT;
-
 use crate::exit::Exit;
 use crate::quote::escape_and_truncate_end;
 
@@ -62,6 +60,16 @@ pub enum RunDirError {
         /// The underlying JSON error.
         source: serde_json::Error,
     },
+    /// A line of a JSON Lines file cannot be parsed.
+    #[error("{} is corrupt at line {line}: {}", path.display(), without_position(source))]
+    ParseLine {
+        /// The file.
+        path: PathBuf,
+        /// The number of the line, starting at 1.
+        line: u64,
+        /// The underlying JSON error.
+        source: serde_json::Error,
+    },
     /// The hash of the journal does not match the one in the verdict.
     #[error(
         "{} was modified or truncated after the run: its hash does not match verdict.json, so it \
@@ -82,18 +90,19 @@ pub enum RunDirError {
         /// The directory.
         path: PathBuf,
     },
-    /// Another version of Splitbrain wrote the directory.
+    /// A later version of Splitbrain wrote the result.
     #[error(
-        "{} was recorded in an unsupported format: expected {}, found {}. Run the test again, or \
-         use the version of Splitbrain that recorded it",
+        "{} was recorded in an unsupported format: expected {expected}, found {}. Use the version \
+         of Splitbrain that recorded it, or a later one",
         path.display(),
-        RUN_FORMAT,
         escape_and_truncate_end(format.as_deref().unwrap_or("none"), 40)
     )]
     UnsupportedFormat {
-        /// The directory.
+        /// The file or the run directory.
         path: PathBuf,
-        /// The format that its plan names.
+        /// The format that this version reads.
+        expected: &'static str,
+        /// The format that the result names.
         format: Option<String>,
     },
     /// The directory has no `plan.json`.
@@ -106,6 +115,12 @@ pub enum RunDirError {
         /// The directory.
         path: PathBuf,
     },
+}
+
+/// Leaves out the position within a single line, which would contradict that in the file.
+fn without_position(error: &serde_json::Error) -> String {
+    let position = format!(" at line {} column {}", error.line(), error.column());
+    error.to_string().trim_end_matches(&position).to_owned()
 }
 
 impl RunDirError {
@@ -125,9 +140,10 @@ impl RunDirError {
                 | io::ErrorKind::Other => Exit::BadData,
                 _ => Exit::Io,
             },
-            Self::Parse { .. } | Self::HashMismatch { .. } | Self::UnsupportedFormat { .. } => {
-                Exit::BadData
-            }
+            Self::Parse { .. }
+            | Self::ParseLine { .. }
+            | Self::HashMismatch { .. }
+            | Self::UnsupportedFormat { .. } => Exit::BadData,
             Self::NotARunDir { .. } | Self::NoResult { .. } => Exit::NoInput,
         }
     }

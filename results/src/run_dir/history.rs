@@ -62,6 +62,8 @@ pub struct HistoryReader {
     line: Vec<u8>,
     /// The `index` that the next parsed line must have.
     next_index: u64,
+    /// The number of lines that have been read.
+    line_count: u64,
 }
 
 impl HistoryReader {
@@ -73,12 +75,14 @@ impl HistoryReader {
             reader: BufReader::new(file),
             line: Vec::new(),
             next_index: 0,
+            line_count: 0,
         })
     }
 
     /// Returns the next line without its newline, or `None` at the end of the file.
     pub fn next_line(&mut self) -> Result<Option<&[u8]>, RunDirError> {
         read_line(&mut self.reader, &mut self.line).map_err(RunDirError::read(&self.path))?;
+        self.line_count += 1;
         Ok(self.line.strip_suffix(b"\n"))
     }
 
@@ -96,8 +100,12 @@ impl HistoryReader {
         Ok(Some(line))
     }
 
+    /// Returns an error about the line that was read last.
     pub(crate) fn parse_error(&self, source: serde_json::Error) -> RunDirError {
-        let path = self.path.clone();
-        RunDirError::Parse { path, source }
+        RunDirError::ParseLine {
+            path: self.path.clone(),
+            line: self.line_count,
+            source,
+        }
     }
 }

@@ -156,6 +156,8 @@ pub struct JournalReader {
     path: PathBuf,
     reader: BufReader<BoundedDecoder>,
     line: Vec<u8>,
+    /// The number of lines that have been read.
+    line_count: u64,
     truncated: bool,
 }
 
@@ -167,6 +169,7 @@ impl JournalReader {
             path: path.to_owned(),
             reader,
             line: Vec::new(),
+            line_count: 0,
             truncated: false,
         })
     }
@@ -178,6 +181,7 @@ impl JournalReader {
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => self.truncated = true,
             Err(error) => return Err(RunDirError::read(&self.path)(error)),
         }
+        self.line_count += 1;
         if !self.line.is_empty() && !self.line.ends_with(b"\n") {
             self.truncated = true;
         }
@@ -189,11 +193,17 @@ impl JournalReader {
         let Some(text) = self.next_line()? else {
             return Ok(None);
         };
-        let line = JournalLine::parse(text).map_err(|source| RunDirError::Parse {
-            path: self.path.clone(),
-            source,
-        })?;
+        let line = JournalLine::parse(text).map_err(|source| self.parse_error(source))?;
         Ok(Some(line))
+    }
+
+    /// Returns an error about the line that was read last.
+    pub(crate) fn parse_error(&self, source: serde_json::Error) -> RunDirError {
+        RunDirError::ParseLine {
+            path: self.path.clone(),
+            line: self.line_count,
+            source,
+        }
     }
 
     /// Returns the line from the most recent call to `next_line`, if that call produced one.

@@ -3,6 +3,8 @@
 //! Every line starts with `seq` and `time`, and has an `event` that determines its other fields.
 //! Lines hold no text of the harness, so the wording of messages does not affect the journal hash.
 
+mod migrate;
+
 use std::borrow::Cow;
 use std::sync::{Arc, LazyLock};
 
@@ -180,7 +182,10 @@ fn parse_fault(time_ns: u64, line: &[u8]) -> serde_json::Result<Event> {
 }
 
 fn parse_node(time_ns: u64, line: &[u8]) -> serde_json::Result<Event> {
-    let fields: NodeFields = serde_json::from_slice(line)?;
+    let fields: NodeFields = match serde_json::from_slice(line) {
+        Ok(fields) => fields,
+        Err(error) => migrate::node_fields(line).ok_or(error)?,
+    };
     let kind = fields
         .state
         .or(fields.problem.map(NodeEventKind::Problem))

@@ -12,6 +12,7 @@ mod error;
 mod events;
 mod excerpt;
 mod files;
+mod format;
 mod header;
 mod history;
 mod journal;
@@ -31,7 +32,7 @@ mod validate;
 
 use std::path::{Path, PathBuf};
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use workloads::event::RUN_FORMAT;
 
 use crate::document::{EnvironmentDocument, Evidence, SequenceRow, VerdictDocument};
@@ -44,6 +45,8 @@ pub use files::{
     write_json,
 };
 pub(crate) use files::{is_present, read_line, readable_entries};
+pub use format::read_schema;
+pub(crate) use format::{check_format, read_document};
 pub use history::HistoryReader;
 pub use journal::{JournalReader, hash_journal};
 pub(crate) use line::JournalEvent;
@@ -115,19 +118,6 @@ pub fn outermost_run(dir: &Path) -> &Path {
     }
 }
 
-/// Returns the `schema` field of a JSON document.
-///
-/// # Errors
-///
-/// Fails if the file cannot be read, or is not a JSON object.
-pub fn read_schema(path: &Path) -> Result<Option<String>, RunDirError> {
-    #[derive(Deserialize)]
-    struct Header {
-        schema: Option<String>,
-    }
-    Ok(read_json::<Header>(path)?.schema)
-}
-
 impl RunDir {
     /// Creates and locks `<root>/<workload>/<time>-<seed>`, and points `<root>/latest` to it.
     ///
@@ -181,7 +171,11 @@ impl RunDir {
         }
         match read_schema(&path.join(PLAN_FILE))? {
             Some(format) if format == RUN_FORMAT => Ok(Self { path, _lock: None }),
-            format => Err(RunDirError::UnsupportedFormat { path, format }),
+            format => Err(RunDirError::UnsupportedFormat {
+                path,
+                expected: RUN_FORMAT,
+                format,
+            }),
         }
     }
 
@@ -229,7 +223,14 @@ impl RunDir {
 
     /// Reads the environment of the run.
     pub fn read_environment(&self) -> Result<EnvironmentDocument, RunDirError> {
-        read_json(&self.path.join(ENVIRONMENT_FILE))
+        read_document(&self.path.join(ENVIRONMENT_FILE))
+    }
+
+    /// Like [`Self::read_environment`], but also returns the text of the file.
+    pub fn read_environment_with_text(&self) -> Result<(EnvironmentDocument, String), RunDirError> {
+        let path = self.path.join(ENVIRONMENT_FILE);
+        let text = read_text(&path)?;
+        Ok((format::parse_document(&path, &text)?, text))
     }
 
     /// Returns the path of the scenario or workload file. A built-in workload has none.

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use super::validate::validate_verdict;
 use super::{
-    PLAN_FILE, RunDirError, SHRUNK_DIR, VERDICT_FILE, is_present, read_json, resolve_subdir,
+    PLAN_FILE, RunDirError, SHRUNK_DIR, VERDICT_FILE, is_present, read_document, resolve_subdir,
     write_json,
 };
 use crate::document::{GradeDocument, ItemResult, VerdictDocument};
@@ -26,9 +26,9 @@ pub fn replay_command(dir: &Path) -> String {
 ///
 /// # Errors
 ///
-/// Fails like [`read_json`].
+/// Fails if the file cannot be read, is damaged, or has a later format.
 pub fn read_verdict(dir: &Path) -> Result<VerdictDocument, RunDirError> {
-    let mut verdict = read_json(&dir.join(VERDICT_FILE))?;
+    let mut verdict = read_document(&dir.join(VERDICT_FILE))?;
     locate_run(&mut verdict, dir)?;
     Ok(verdict)
 }

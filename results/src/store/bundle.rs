@@ -2,10 +2,10 @@
 //! nodes' working directories.
 
 use std::fs::{self, File};
-use std::io::{self, Read};
+use std::io::{self, Read, Write};
 use std::path::{Component, Path, PathBuf};
 
-use crate::run_dir::{JOURNAL_FILE, NODES_DIR, RUN_FILES};
+use crate::run_dir::{JOURNAL_FILE, NODES_DIR, PLAN_FILE, RUN_FILES, SHRUNK_DIR};
 use crate::untrusted::UntrustedDir;
 
 /// Maximum uncompressed size of a bundle.
@@ -14,8 +14,9 @@ const MAX_FILES: usize = 10_000;
 const ZSTD_MAGIC: [u8; 4] = [0x28, 0xB5, 0x2F, 0xFD];
 
 /// Returns `true` if `path`, relative to the run directory, is a known run file or is directly in
-/// `nodes/`.
+/// `nodes/`. The same goes for the shrunk run.
 fn is_bundle_entry(path: &Path) -> bool {
+    let path = path.strip_prefix(SHRUNK_DIR).unwrap_or(path);
     match path.components().collect::<Vec<_>>()[..] {
         [Component::Normal(name)] => RUN_FILES.iter().any(|known| name == *known),
         [Component::Normal(dir), Component::Normal(_)] => dir == NODES_DIR,
@@ -36,36 +37,50 @@ pub fn is_bundle(file: &Path) -> bool {
     read.is_ok() && magic == ZSTD_MAGIC && !file.ends_with(JOURNAL_FILE)
 }
 
-/// Packs the run directory `run` into the bundle `file`.
+/// Returns whether `file` is an archive that starts like those of [`pack`].
+pub(crate) fn has_run(file: File) -> io::Result<bool> {
+    let mut archive = tar::Archive::new(zstd::Decoder::new(file)?);
+    match archive.entries()?.raw(true).next() {
+        Some(entry) => Ok(is_bundle_entry(&entry?.path()?)),
+        None => Ok(false),
+    }
+}
+
+/// Packs the run directory `run` into a bundle.
 ///
 /// # Errors
 ///
 /// Fails if a file cannot be read or the bundle cannot be written.
-pub fn pack(run: &Path, file: &Path) -> io::Result<()> {
+pub fn pack(run: &Path, bundle: &mut dyn Write) -> io::Result<()> {
     let source = UntrustedDir::open(run)?;
-    let encoder = zstd::Encoder::new(File::create(file)?, 0)?;
-    let mut archive = tar::Builder::new(encoder);
-    archive.mode(tar::HeaderMode::Deterministic);
-    archive.sparse(false);
-
-    for dir in ["", NODES_DIR] {
-        let is_inside_run = dir.is_empty() || source.subdir(dir).is_ok();
-        if !is_inside_run {
+    let shrunk = Path::new(SHRUNK_DIR);
+    let mut names = Vec::new();
+    for dir in [
+        "".as_ref(),
+        NODES_DIR.as_ref(),
+        shrunk,
+        &shrunk.join(NODES_DIR),
+    ] {
+        if source.subdir(Path::new(".").join(dir)).is_err() {
             continue;
         }
-        let Ok(entries) = fs::read_dir(run.join(dir)) else {
-            continue;
-        };
-        for entry in entries {
+        for entry in fs::read_dir(run.join(dir))? {
             let entry = entry?;
-            let name = Path::new(dir).join(entry.file_name());
+            let name = dir.join(entry.file_name());
             if is_bundle_entry(&name) && entry.file_type()?.is_file() {
-                let mut contents = source.open_file(&name, MAX_BUNDLE_BYTES)?;
-                archive.append_file(&name, &mut contents)?;
+                names.push(name);
             }
         }
     }
+    // The plan has the version of the format, so it comes first.
+    names.sort_by_key(|name| (name != Path::new(PLAN_FILE), name.clone()));
 
+    let mut archive = tar::Builder::new(zstd::Encoder::new(bundle, 0)?);
+    archive.mode(tar::HeaderMode::Deterministic);
+    archive.sparse(false);
+    for name in names {
+        archive.append_file(&name, &mut source.open_file(&name, MAX_BUNDLE_BYTES)?)?;
+    }
     archive.into_inner()?.finish()?;
     Ok(())
 }
@@ -91,7 +106,10 @@ pub fn unpack(file: &Path, run: &Path) -> io::Result<()> {
             let message = format!("unexpected entry {name:?} in the bundle");
             return Err(io::Error::new(io::ErrorKind::InvalidData, message));
         }
-        io::copy(&mut entry, &mut File::create_new(run.join(name))?)?;
+
+        let path = run.join(name);
+        fs::create_dir_all(path.parent().unwrap_or(run))?;
+        io::copy(&mut entry, &mut File::create_new(path)?)?;
     }
     Ok(())
 }

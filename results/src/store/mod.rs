@@ -10,6 +10,7 @@ mod scan;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use bundle::has_run;
 pub use bundle::{is_bundle, pack, unpack};
 pub use index::{INDEX_CACHE, Index, IndexedNames, RunFilter, RunPage, SortKey, list_runs};
 pub use retention::{RetentionPolicy, StoreEntry, list_entries};

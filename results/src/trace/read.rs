@@ -135,9 +135,8 @@ impl Trace {
                 Some(id) if windows.centers.contains(&id) => MAX_BODY_BYTES,
                 _ => windows.max_body_bytes,
             };
-            if let Ok(line) = JournalLine::parse(text) {
-                self.push_event(&line.event, max_body_bytes);
-            }
+            let line = JournalLine::parse(text).map_err(|error| journal.parse_error(error))?;
+            self.push_event(&line.event, max_body_bytes);
         }
         Ok(())
     }
@@ -156,8 +155,9 @@ impl Trace {
             let Some(text) = history.next_line()? else {
                 break;
             };
-            let Ok(line) = serde_json::from_slice::<RawOpLine>(text) else {
-                continue;
+            let line = match serde_json::from_slice::<RawOpLine>(text) {
+                Ok(line) => line,
+                Err(error) => return Err(history.parse_error(error)),
             };
             if let Err(error) = validate_history_line(position, line.index, line.time) {
                 return Err(history.parse_error(error));

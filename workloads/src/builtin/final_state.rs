@@ -283,7 +283,7 @@ fn to_anomaly<V: Version>(key: &str, found: &Anomaly<u32>, sources: &[Source<'_,
             (AnomalyKind::LostSibling, "Lost sibling")
         }
         kind @ AnomalyKind::DominatedSibling => (kind, "Dominated sibling"),
-        kind => (kind, kind.label()),
+        kind => (kind, found.kind.label()),
     };
     let mut anomaly = Anomaly::new(kind, "");
 

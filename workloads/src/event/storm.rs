@@ -29,6 +29,9 @@ pub enum StormCriterion {
     LineRate { limit: u64, node_lines: u64 },
     /// Too many messages in flight at once. Holds their number.
     Amplification(usize),
+    /// Too many messages in flight throughout a window. Holds the minimum over the window. Only
+    /// stored journals have this criterion.
+    Sustained(usize),
     /// Without requests, the nodes exchanged this many messages, which only other messages caused.
     Endless { per_second: u64 },
     /// The reported node sent `total` datagrams in one second, of which `distinct` differed.
@@ -66,6 +69,10 @@ impl Storm {
             StormCriterion::Amplification(count) => format!(
                 "messages are multiplying. After {at_s:.1} s ({ops}), {count} were in flight \
                  between nodes at once"
+            ),
+            StormCriterion::Sustained(count) => format!(
+                "the traffic never dies down. After {at_s:.1} s ({ops}), the number of messages \
+                 in flight between nodes had stayed at or above {count}"
             ),
             StormCriterion::Endless { per_second } => format!(
                 "the traffic never dies down. After the last request, the nodes kept exchanging \

@@ -86,7 +86,7 @@ where
             );
             assert!(witness.ops.iter().all(|op| (*op as usize) < ops.len()));
             assert!(subhistory.len() <= ops.len());
-            let outcome = witness.kind.as_str();
+            let outcome = witness.kind.listed_id();
             assert_eq!(
                 without_order,
                 Some(FastPathResult::NotLinearizable(witness)),

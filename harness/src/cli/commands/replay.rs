@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use checker::Verdict;
 use checker::formatting::pluralize;
 use clap::Args;
-use engine::plan::Plan;
 use results::Exit;
 use results::document::TimeMode;
 use results::quote::escape_and_truncate_end;
@@ -21,7 +20,7 @@ use crate::program::sandbox_policy::Trust;
 use crate::program::{Program, Settings};
 use crate::rerun::replay::runner::{Replay, Replayer};
 use crate::rerun::replay::{format_report, replay_verdict};
-use crate::run::plan_file::{self, OpenRunError};
+use crate::run::plan_file::{self, OpenRunError, StoredPlan};
 use crate::supervisor::ClockMode;
 use crate::workers::{Executor, LimitFlags};
 
@@ -164,7 +163,7 @@ fn replay_run(
 
 /// A plan that runs as a regression test.
 struct RegressionTest {
-    plan: Plan,
+    stored: StoredPlan,
     file: PathBuf,
     /// The built program with its settings. A submission is built only when its turn comes, because
     /// it occupies a user for as long as it exists.
@@ -189,15 +188,19 @@ fn load_tests(args: &ReplayArgs, settings: &Settings) -> Result<Vec<RegressionTe
         }
 
         for file in files {
-            let plan = plan_file::load(&file, None)?;
+            let stored = plan_file::load(&file, None)?;
             let mut built = None;
-            if plan.trust != Trust::Submission {
+            if stored.plan.trust != Trust::Submission {
                 built = Some(
                     args.program
-                        .resolve_plan(&plan, &file, &args.runs, settings)?,
+                        .resolve_plan(&stored, &file, &args.runs, settings)?,
                 );
             }
-            tests.push(RegressionTest { plan, file, built });
+            tests.push(RegressionTest {
+                stored,
+                file,
+                built,
+            });
         }
     }
     Ok(tests)
@@ -218,7 +221,7 @@ fn replay_plans(
             Some(built) => built.clone(),
             None => args
                 .program
-                .resolve_plan(&test.plan, &test.file, &args.runs, settings)?,
+                .resolve_plan(&test.stored, &test.file, &args.runs, settings)?,
         };
         executor.settings = own_settings;
         let mut replayer = args.replayer(&program, &mut executor);
@@ -227,7 +230,7 @@ fn replay_plans(
         {
             out.push(number.to_string());
         }
-        let (run, nearby) = replayer.replay_plan(&test.plan)?;
+        let (run, nearby) = replayer.replay_plan(&test.stored.plan)?;
 
         let mut details = Vec::new();
         if let Some(description) = nearby.describe() {

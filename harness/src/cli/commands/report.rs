@@ -9,6 +9,7 @@ use results::render::{self, ReportComparison, TestReport};
 use results::run_dir::{REPORT_FILE, has_recording};
 use results::{Exit, RunDir, store};
 
+use crate::campaign::refuse_damage;
 use crate::cli::FatalError;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::report_flags::ReportFlags;
@@ -90,6 +91,10 @@ pub(crate) fn run(
         if let Some(file) = &args.bundle {
             write_bundle(&outcome, file)?;
         }
+        // The reports have the remaining runs, but a script must not take them for all.
+        if let ResultDocument::Campaign(_, records) = &outcome.document {
+            refuse_damage(&outcome.dir, records)?;
+        }
     }
     Ok(Exit::Valid)
 }
@@ -147,5 +152,7 @@ fn write_bundle(outcome: &CommandOutcome, file: &Path) -> Result<(), FatalError>
         ));
     };
     let run_dir = RunDir::open(&outcome.dir)?;
-    store::pack(run_dir.path(), file).map_err(|error| cannot_create(file, &error))
+    std::fs::File::create(file)
+        .and_then(|mut bundle| store::pack(run_dir.path(), &mut bundle))
+        .map_err(|error| cannot_create(file, &error))
 }

@@ -19,7 +19,8 @@ use crate::prepare::{UntrustedPart, kept_copy, refuse_outward_link};
 use crate::program::sandbox_policy::{file_modes, prepare_process};
 use crate::program::{Program, Settings, program_argv, split_entry};
 use crate::rerun::replay::restore::restore;
-use crate::run::plan_file;
+use crate::run::auth_tag::TaggedJson;
+use crate::run::plan_file::{self, StoredPlan};
 use crate::run::recorded_run::RecordedRun;
 use crate::workers::{Executor, LimitFlags};
 
@@ -132,7 +133,7 @@ impl RerunProgram {
 
         let is_trusted =
             is_own || self.confirm(plan, &program, &file, command, &[run.to_owned()])?;
-        let mut settings = settings_for(plan, settings)?;
+        let mut settings = settings_for(plan, &recorded.plan_json, settings)?;
         if is_trusted && let Some(variables) = recorded.variables(&settings) {
             settings.set_variables(variables);
         }
@@ -149,16 +150,16 @@ impl RerunProgram {
     /// Like [`Self::resolve`], for the plan in `file`, which `replay` has found in `operands`.
     pub(crate) fn resolve_plan(
         &self,
-        plan: &Plan,
+        StoredPlan { plan, json }: &StoredPlan,
         file: &Path,
         operands: &[PathBuf],
         settings: &Settings,
     ) -> Result<(Program, Settings), FatalError> {
         let program = self.select(plan, plan_file::program(plan), settings)?;
-        if !plan_file::is_own(plan, settings) {
+        if !json.is_own_plan(settings) {
             self.confirm(plan, &program, file, "replay", operands)?;
         }
-        let settings = settings_for(plan, settings)?;
+        let settings = settings_for(plan, json, settings)?;
         let program = restore_submission(program, file, &settings)?;
         Ok((self.prepare(plan, program, file, &settings)?, settings))
     }
@@ -277,10 +278,14 @@ impl RerunProgram {
 
 /// Returns the settings under which the programs of `plan` run again. A program of `--bin` or
 /// `--dir` gets them too, because it is usually another version of the same submission.
-fn settings_for(plan: &Plan, settings: &Settings) -> Result<Settings, FatalError> {
+fn settings_for(
+    plan: &Plan,
+    json: &TaggedJson,
+    settings: &Settings,
+) -> Result<Settings, FatalError> {
     let mut settings = settings.with_trust(plan.trust)?;
     // A stranger's plan must not choose the files whose modes change.
-    if plan_file::is_own(plan, &settings) {
+    if json.is_own_plan(&settings) {
         settings.private_paths.clone_from(&plan.private_paths);
     } else {
         file_modes::refuse_unknown_course(&settings)?;

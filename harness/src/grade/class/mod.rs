@@ -153,7 +153,9 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
             };
 
             match read_saved_grade(&self.dir, &submission) {
-                Some(saved) if saved.inputs_hash == inputs_hash && !saved.is_worth_retrying() => {
+                Ok(Some(saved))
+                    if saved.inputs_hash == inputs_hash && !saved.is_worth_retrying() =>
+                {
                     submission.grade = saved;
                 }
                 _ => {

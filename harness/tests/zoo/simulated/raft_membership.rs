@@ -168,18 +168,18 @@ impl Script {
     }
 
     /// Returns the anomaly type, or else the verdict, under a workload file with `table`.
-    fn check_with(&self, table: &str) -> &'static str {
+    fn check_with(&self, table: &str) -> String {
         let file = format!("[workload]\nextends = \"raft\"\n{table}");
         let workload = load_workload("mine.toml", &file).expect("a valid file");
         let result = check_workload(&workload, self.node_count, &self.events);
 
         match result.anomalies.first() {
-            Some(anomaly) => anomaly.kind.as_str(),
-            None => result.verdict().as_str(),
+            Some(anomaly) => anomaly.kind.to_string(),
+            None => result.verdict().as_str().to_owned(),
         }
     }
 
-    fn check(&self) -> &'static str {
+    fn check(&self) -> String {
         self.check_with("")
     }
 }

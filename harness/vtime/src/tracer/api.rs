@@ -245,6 +245,12 @@ impl World {
         self.files.opened_files()
     }
 
+    /// Like [`Self::opened_files`], for the directories that programs have tried to list.
+    #[must_use]
+    pub fn opened_dirs(&self) -> &BTreeSet<PathBuf> {
+        self.files.opened_dirs()
+    }
+
     /// Returns the real, absolute paths that system calls have named, and whether any was to change
     /// the file. Requires [`crate::Settings::is_precise`].
     #[must_use]

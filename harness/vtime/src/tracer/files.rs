@@ -38,6 +38,7 @@ pub(crate) struct FileView {
     pub(super) overlay: RefCell<Overlay>,
     aliases: PathAliases,
     opened_files: BTreeSet<PathBuf>,
+    opened_dirs: BTreeSet<PathBuf>,
     created_at_ns: i128,
 }
 
@@ -53,6 +54,7 @@ impl FileView {
             overlay: RefCell::default(),
             aliases: PathAliases::default(),
             opened_files: BTreeSet::new(),
+            opened_dirs: BTreeSet::new(),
             created_at_ns: host_time_ns(),
         }
     }
@@ -94,6 +96,16 @@ impl FileView {
         }
     }
 
+    pub(super) fn opened_dirs(&self) -> &BTreeSet<PathBuf> {
+        &self.opened_dirs
+    }
+
+    pub(super) fn record_opened_dir(&mut self, path: PathBuf) {
+        if self.opened_dirs.len() < MAX_OPENED_FILES {
+            self.opened_dirs.insert(path);
+        }
+    }
+
     pub(super) fn record_used_path(&mut self, path: &Path, is_change: bool) {
         let is_stub = self.stubs.contains(&path.to_string_lossy());
         if !is_stub && self.used_paths.len() < MAX_OPENED_FILES {
@@ -127,6 +139,8 @@ impl FileView {
 
 impl Footprint for FileView {
     fn footprint_bytes(&self) -> usize {
-        total_bytes(&self.opened_files) + self.table.footprint_bytes()
+        total_bytes(&self.opened_files)
+            + total_bytes(&self.opened_dirs)
+            + self.table.footprint_bytes()
     }
 }

@@ -56,7 +56,7 @@ fn agrees_with_oracle() {
                     "seed {seed}: {witness:#?}, {ops:#?}"
                 );
                 assert!(subhistory.len() <= 5, "{subhistory:?}");
-                witness.kind.as_str()
+                witness.kind.listed_id()
             }
         };
         *counts.borrow_mut().entry(kind).or_insert(0u64) += 1;

@@ -116,7 +116,7 @@ fn agrees_with_oracle() {
                 );
                 assert!(subhistory.len() <= ops.len());
                 assert_self_contained(&ops, subhistory, seed);
-                witness.kind.as_str()
+                witness.kind.listed_id()
             }
         };
         *counts.borrow_mut().entry(kind).or_insert(0) += 1;

@@ -171,9 +171,9 @@ fn record_open(world: &mut World, call: &Syscall, path: &Path, flags: i32) {
             world.nodes[node].used_tmp_dir = Some(dir);
         }
         record_external_write(&mut world.nodes[node], path);
-    } else if flags & libc::O_DIRECTORY == 0
-        && resolver_file(&call.given_path, world.network.hosts()).is_none()
-    {
+    } else if flags & libc::O_DIRECTORY != 0 {
+        world.files.record_opened_dir(path.to_owned());
+    } else if resolver_file(&call.given_path, world.network.hosts()).is_none() {
         world.files.record_opened_file(path.to_owned());
     }
 }
