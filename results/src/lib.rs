@@ -13,6 +13,7 @@
 //! - [`schema`]: the JSON Schemas of the published formats.
 //! - [`outcome`]: the result of any command, such as a run, a grade or a campaign.
 //! - [`store`]: the indexed directory of all results.
+//! - [`writing`]: the rule for what a command may replace.
 //! - [`timeline`]: a run's events and logs, in order of time.
 //! - [`trace`]: a run's messages and operations, for HTML reports and other viewers.
 //! - [`render`]: terminal tables, HTML reports and export formats.
@@ -33,6 +34,7 @@ pub mod store;
 pub mod timeline;
 pub mod trace;
 pub mod untrusted;
+pub mod writing;
 
 pub use document::{EnvironmentDocument, GradeDocument, VerdictDocument};
 pub use exit::Exit;

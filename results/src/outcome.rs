@@ -5,21 +5,14 @@ use std::path::{Path, PathBuf};
 use crate::campaign::{CampaignDir, CampaignDocument, MANIFEST_FILE, Records};
 use crate::document::{ClassDocument, GradeDocument, Submission, VerdictDocument};
 use crate::exit::Exit;
+use crate::run_dir::names::REPLACED_DIR;
+pub use crate::run_dir::names::{
+    CLASS_FILE, EXPORT_DIR, GRADE_FILE, STAFF_REPORT_FILE, SUBMISSIONS_DIR,
+};
 use crate::run_dir::{
     PLAN_FILE, RunDir, RunDirError, VERDICT_FILE, is_present, locate_grade, read_document,
     read_verdict, resolve_subdir, write_json,
 };
-
-/// The name of the file that holds a suite's grade.
-pub const GRADE_FILE: &str = "grade.json";
-/// The name of the file that holds the grades of all submissions from `grade --all`.
-pub const CLASS_FILE: &str = "class.json";
-/// The name of the HTML report of a grade that includes its hidden items.
-pub const STAFF_REPORT_FILE: &str = "staff.html";
-/// The name of the subdirectory of a class result that contains one directory per submission.
-pub const SUBMISSIONS_DIR: &str = "submissions";
-/// The directory in the results into which an archive of the whole class is unpacked.
-pub const EXPORT_DIR: &str = ".export";
 
 /// A command's result document and the directory in which it is stored.
 #[derive(Debug, Clone)]
@@ -97,6 +90,8 @@ impl CommandOutcome {
             let records = CampaignDir(&dir).read()?;
             let campaign = CampaignDir(&dir).read_result(&records)?;
             ResultDocument::Campaign(Box::new(campaign), records)
+        } else if is_present(&resolve_subdir(&dir, REPLACED_DIR)?.join(GRADE_FILE)) {
+            return Self::open(&dir.join(REPLACED_DIR));
         } else {
             return Err(RunDirError::NoResult { path: dir });
         };
@@ -119,8 +114,16 @@ pub fn read_saved_grade(
     class_dir: &Path,
     submission: &Submission,
 ) -> Result<Option<GradeDocument>, RunDirError> {
-    let dir = resolve_submission_dir(class_dir, submission)?;
-    match read_grade(&dir) {
+    read_grade_file(&resolve_submission_dir(class_dir, submission)?)
+}
+
+/// Reads [`GRADE_FILE`] in `dir`, if there is one.
+///
+/// # Errors
+///
+/// Fails like [`read_saved_grade`].
+pub fn read_grade_file(dir: &Path) -> Result<Option<GradeDocument>, RunDirError> {
+    match read_grade(dir) {
         // A running command may delete the file at any time.
         Err(error) if error.exit_code() == Exit::NoInput => Ok(None),
         result => result.map(Some),

@@ -6,7 +6,7 @@ use std::path::Path;
 use checker::Verdict;
 use results::campaign::RunRecord;
 use results::outcome::CommandOutcome;
-use results::run_dir::remove_tree;
+use results::run_dir::remove_run;
 use results::{Exit, VerdictDocument};
 use serde::{Deserialize, Serialize};
 use workloads::campaign::{Profile, Timing};
@@ -82,7 +82,7 @@ fn run_baseline(
     let dir = dir.join(&task.record.id);
     let request = task.to_request(RunLocation::Unabridged(dir.clone()));
     let mut measure = |watches_events| -> Result<_, FatalError> {
-        remove_tree(&dir)?;
+        remove_run(&dir)?;
         let measured = executor
             .block_on(async |stop, settings| {
                 run::profile(&request, watches_events, stop, settings).await
@@ -103,7 +103,7 @@ fn run_baseline(
         profile.fast_work_s = Some(fast_profile.work_s);
     }
     if is_usable(&run) {
-        remove_tree(&dir)?;
+        remove_run(&dir)?;
         return Ok(Measurement::Profile(profile));
     }
 

@@ -5,12 +5,14 @@ use std::path::{Path, PathBuf};
 use results::Exit;
 use results::campaign::{CampaignDir, MANIFEST_FILE, Manifest, Records, Shard};
 use results::outcome::{CommandOutcome, ResultDocument};
-use results::run_dir::{DirLock, link_tree, remove_tree};
+use results::run_dir::{DirLock, OwnFiles, ResultKind, link_tree, remove_run};
+use results::writing::{Inputs, keep_previous};
 use sandbox::lookup;
 use workloads::random::Seed;
 
 use crate::error::FatalError;
-use crate::run::store::{result_dir, stored_results};
+use crate::program::fingerprint::installed::{InstalledFiles, describe_changes};
+use crate::run::store::{claim_dir, keep_from_pruning, result_dir, stored_results};
 use crate::workers::Reporter;
 
 /// The directories that the user chose for a campaign.
@@ -47,9 +49,10 @@ pub(crate) fn merge(
 
     let path = result_dir(paths.out, &format!("campaign-{}", manifest.name), Seed(0))?;
     let dir = CampaignDir(&path);
-    let lock = DirLock::acquire(&path)?;
+    let lock = claim_dir(&path, ResultKind::Campaign)?;
     let existing = load_existing_records(dir, &manifest, reporter)?;
     dir.write(&existing)?;
+    merge_inputs(shards, &path)?;
 
     for (shard_dir, run) in runs {
         let key = (run.cell, run.number);
@@ -71,6 +74,45 @@ pub(crate) fn merge(
     let previous = choose_previous(dir, &merged.manifest, paths.compare.as_deref())?;
     let outcome = finish(dir, merged, previous.as_deref(), reporter)?;
     Ok((outcome, lock))
+}
+
+/// Adds the installed files that the runs of `shards` have read to the inputs in `dir`.
+fn merge_inputs(shards: &[PathBuf], dir: &Path) -> Result<(), FatalError> {
+    let mut inputs = Inputs::read(dir)?;
+    for shard in shards {
+        for (path, fingerprint) in Inputs::read(shard)?.installed {
+            inputs.installed.entry(path).or_insert(fingerprint);
+        }
+    }
+    Ok(inputs.write(dir)?)
+}
+
+/// Returns the inputs of the campaign in `dir`. If an installed file has changed since its runs,
+/// sets them aside, and empties `records`.
+pub(super) fn discard_stale_runs(
+    dir: &Path,
+    records: &mut Records,
+    manifest: &Manifest,
+    installed: &mut InstalledFiles,
+    reporter: &dyn Reporter,
+) -> Result<Inputs, FatalError> {
+    let inputs = Inputs::read(dir)?;
+    let changes = installed.changes(&inputs.installed);
+    if changes.is_empty() {
+        return Ok(inputs);
+    }
+
+    let previous = keep_previous(dir)?;
+    OwnFiles::of_result(dir)?
+        .except(&[MANIFEST_FILE])
+        .remove()?;
+    *records = Records::new(manifest.clone());
+    reporter.info(&format!(
+        "Starting again, because {}. The earlier runs are in {}.",
+        describe_changes(&changes),
+        previous.display()
+    ));
+    Ok(Inputs::default())
 }
 
 /// Fails if some `records` of the campaign in `dir` could not be read.
@@ -108,32 +150,19 @@ fn plan_mismatch_error(dir: &Path, other: &str) -> FatalError {
 
 /// Replaces the directory `to` with the files of the run directory `from`.
 fn link_run_files(from: &Path, to: &Path) -> std::io::Result<()> {
-    remove_tree(to)?;
+    remove_run(to)?;
     link_tree(from, to)
 }
 
-/// Loads the records already in `dir`, if any. Fails if the directory contains a different plan, a
-/// different shard or unrelated files.
+/// Loads the records already in `dir`, if any. Fails if the directory contains a different plan or a
+/// different shard.
 pub(super) fn load_existing_records(
     dir: CampaignDir<'_>,
     manifest: &Manifest,
     reporter: &dyn Reporter,
 ) -> Result<Records, FatalError> {
     let CampaignDir(path) = dir;
-    let reject = |reason: &str| {
-        let message = format!("{} {reason}. Choose another --out.", path.display());
-        Err(FatalError::new(Exit::CannotCreate, message))
-    };
-
     if !lookup::exists(path.join(MANIFEST_FILE)) {
-        // Ignore hidden files, because a killed process may have left a temporary manifest behind.
-        let is_empty = path
-            .read_dir()?
-            .flatten()
-            .all(|entry| entry.file_name().to_string_lossy().starts_with('.'));
-        if !is_empty {
-            return reject("is not empty and does not contain a campaign");
-        }
         return Ok(Records::new(manifest.clone()));
     }
 
@@ -142,10 +171,12 @@ pub(super) fn load_existing_records(
         return Err(plan_mismatch_error(path, "this campaign").with_hint("Choose another --out."));
     }
     if records.manifest.shard != manifest.shard {
-        return reject(&format!(
-            "already contains shard {}",
+        let message = format!(
+            "{} already contains shard {}. Choose another --out.",
+            path.display(),
             records.manifest.shard
-        ));
+        );
+        return Err(FatalError::new(Exit::CannotCreate, message));
     }
 
     if let Some(damage) = records.describe_damage() {
@@ -170,7 +201,11 @@ pub(super) fn choose_previous(
         CampaignDir(given).read_manifest()?;
         return Ok(Some(given.to_owned()));
     }
-    Ok(dir.find_previous(manifest, stored_results().collect()))
+    let previous = dir.find_previous(manifest, stored_results().collect());
+    if let Some(previous) = &previous {
+        keep_from_pruning(previous);
+    }
+    Ok(previous)
 }
 
 /// Saves the records, the verdict and the changes since the campaign in `previous`.

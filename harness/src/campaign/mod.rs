@@ -19,14 +19,17 @@ use checker::Verdict;
 use checker::formatting::pluralize;
 use results::campaign::{CampaignDir, Cell, KnownFailures, Manifest, RUNS_DIR, Records, RunRecord};
 use results::outcome::CommandOutcome;
-use results::run_dir::DirLock;
+use results::run_dir::{DirLock, ResultKind};
+use results::writing::Inputs;
 use sandbox::lookup;
 use serde_json::json;
 use workloads::campaign::{CampaignScheduler, PlannedRun};
 
 use crate::error::FatalError;
 use crate::program::Program;
-use crate::run::store::result_dir;
+use crate::program::fingerprint::installed::InstalledFiles;
+use crate::run::report::missing_pages;
+use crate::run::store::{claim_dir, result_dir};
 use crate::workers::{Batch, EventLog, Executor, ProgressLine, TaskResult, WorkerError};
 pub(crate) use calibration::CalibrationTask;
 pub(crate) use directory::{CampaignPaths, merge, refuse_damage};
@@ -61,18 +64,10 @@ pub(crate) fn run(
     let out = paths.out.or_else(|| directory::find_unfinished(manifest));
     let path = result_dir(out, &format!("campaign-{}", manifest.name), campaign.seed)?;
     let dir = CampaignDir(&path);
-    let lock = DirLock::acquire(&path)?;
+    let lock = claim_dir(&path, ResultKind::Campaign)?;
 
-    let mut records = directory::load_existing_records(dir, manifest, &*executor.reporter)?;
-    records.manifest.ended.clear();
-    if !records.runs.is_empty() {
-        let kept_runs = records.runs.values().filter(|run| !run.machine_failed);
-        let completed = pluralize(kept_runs.count(), "run");
-        executor.reporter.info(&format!(
-            "Resuming {} ({completed} already completed).",
-            path.display()
-        ));
-    }
+    let mut installed = InstalledFiles::new(&executor.settings);
+    let (mut records, inputs) = resume(dir, manifest, &mut installed, executor)?;
     let previous = directory::choose_previous(dir, &records.manifest, paths.compare.as_deref())?;
     dir.write(&records)?;
 
@@ -110,6 +105,9 @@ pub(crate) fn run(
         retests,
         progress,
         time_limit,
+        installed,
+        inputs,
+        are_inputs_saved: true,
     };
     executor.run_batch(&runs_dir, &mut batch)?;
     drop(batch);
@@ -119,6 +117,31 @@ pub(crate) fn run(
     }
     let outcome = directory::finish(dir, records, previous.as_deref(), &*executor.reporter)?;
     Ok((outcome, lock))
+}
+
+/// Returns the records in `dir` that are still valid, with the inputs of their runs.
+fn resume(
+    dir: CampaignDir<'_>,
+    manifest: &Manifest,
+    installed: &mut InstalledFiles,
+    executor: &Executor,
+) -> Result<(Records, Inputs), FatalError> {
+    let CampaignDir(path) = dir;
+    let reporter = &*executor.reporter;
+    let mut records = directory::load_existing_records(dir, manifest, reporter)?;
+    let inputs = directory::discard_stale_runs(path, &mut records, manifest, installed, reporter)?;
+    records.manifest.ended.clear();
+
+    if !records.runs.is_empty() {
+        let kept_runs = records.runs.values().filter(|run| !run.machine_failed);
+        let completed = pluralize(kept_runs.count(), "run");
+        let path = path.display();
+        reporter.info(&format!("Resuming {path} ({completed} already completed)."));
+    }
+    if let Err(error) = missing_pages::save_for_campaign(path, &records, &executor.settings) {
+        reporter.info(&format!("Cannot write the HTML report: {error}"));
+    }
+    Ok((records, inputs))
 }
 
 /// Enters the tables of roles and faults, and replaces the baselines of an earlier attempt.
@@ -216,6 +239,10 @@ struct RunBatch<'a> {
     time_limit: Option<Duration>,
     has_found_failure: bool,
     known_failures: Vec<KnownFailures>,
+    installed: InstalledFiles,
+    /// The installed files that any run has read.
+    inputs: Inputs,
+    are_inputs_saved: bool,
 }
 
 /// A run that a worker is executing.
@@ -255,6 +282,13 @@ impl Batch for RunBatch<'_> {
         self.has_found_failure |= cell.control.is_none();
     }
 
+    fn on_installed_files(&mut self, _: &StartedRun, paths: Vec<String>) {
+        // A resume reuses the verdict of a run even if its record is missing, so this cannot wait.
+        if self.installed.record(&mut self.inputs.installed, paths) {
+            self.are_inputs_saved = self.inputs.write(self.dir.0).is_ok();
+        }
+    }
+
     fn on_finish(
         &mut self,
         tag: StartedRun,
@@ -283,6 +317,10 @@ impl Batch for RunBatch<'_> {
             }
         };
 
+        if !self.are_inputs_saved {
+            self.inputs.write(self.dir.0)?;
+            self.are_inputs_saved = true;
+        }
         self.dir.append(&record)?;
         (self.request.log)("run", json!({"cell": cell, "run": record}))?;
         let verdict = if cell.control.is_some() {

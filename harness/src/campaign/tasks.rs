@@ -12,7 +12,7 @@ use results::document::{FindingKey, ItemCause};
 use results::outcome::CommandOutcome;
 use results::quote::escape_and_truncate_end;
 use results::run_dir::{
-    SCENARIO_FILE, VERDICT_FILE, WORKLOAD_FILE, read_verdict, remove_tree, write_verdict,
+    OwnFiles, SCENARIO_FILE, VERDICT_FILE, WORKLOAD_FILE, read_verdict, remove_run, write_verdict,
 };
 use sandbox::lookup;
 use serde::{Deserialize, Serialize};
@@ -96,7 +96,7 @@ impl Task for RunTask {
             let rerun_dir = dir.with_extension("again");
             let rerun = self.run_or_reuse(&rerun_dir, executor)?;
             record.flaky = rerun.verdict != Verdict::Invalid && !rerun.has_machine_failed();
-            remove_tree(&rerun_dir)?;
+            remove_run(&rerun_dir)?;
         }
 
         if is_unexpected && run.replayable && !record.flaky && self.known_failures.is_new(&record) {
@@ -241,7 +241,7 @@ impl RunTask {
             return Ok(earlier);
         }
 
-        remove_tree(dir)?;
+        remove_run(dir)?;
         let request = self.to_request(RunLocation::Exact(dir.to_owned()));
         Ok(executor.block_on(async |stop, settings| {
             run::run(&request, &mut |_| {}, stop, settings).await
@@ -314,10 +314,5 @@ fn complete_record(planned: RunRecord, run: &VerdictDocument) -> RunRecord {
 fn keep_only_verdict(dir: &Path, run: &VerdictDocument) -> Result<(), FatalError> {
     write_verdict(dir, run)?;
     let kept = [VERDICT_FILE, WORKLOAD_FILE, SCENARIO_FILE];
-    for file in dir.read_dir()?.flatten() {
-        if kept.iter().all(|name| file.file_name() != *name) {
-            remove_tree(&file.path())?;
-        }
-    }
-    Ok(())
+    Ok(OwnFiles::of_run(dir)?.except(&kept).remove()?)
 }

@@ -6,6 +6,7 @@
 //! - `commands`: one module for each subcommand, with its arguments.
 //! - `flags`: flags and flag values that several commands share.
 //! - `output`: terminal output, progress lines, help and man pages.
+//! - `outputs`: refuses to write over an input or a file of the user.
 //! - `logging`: the debug log, which `SPLITBRAIN_LOG` enables.
 //! - `names`, `workload`, `suite`, `program`, `store`: find workloads, suites, programs and stored
 //!   runs.
@@ -16,6 +17,7 @@ mod flags;
 mod logging;
 mod names;
 mod output;
+mod outputs;
 mod program;
 mod scenario;
 mod shipped_files;
@@ -49,7 +51,7 @@ pub fn main() -> ExitCode {
         logging::init();
     }
 
-    let exit = match catch_internal(|| run(&cli)) {
+    let exit = match catch_internal(|| run(&cli, &matches)) {
         Ok(exit) => exit,
         Err(FatalError { exit, message }) => {
             terminal::eprintln(&format!("splitbrain: {message}"));
@@ -155,8 +157,9 @@ fn fills_caches(command: &Command) -> bool {
     )
 }
 
-fn run(cli: &Cli) -> Result<Exit, FatalError> {
+fn run(cli: &Cli, matches: &ArgMatches) -> Result<Exit, FatalError> {
     let output = output::Output::new(cli.quiet, cli.verbose);
+    outputs::check(matches)?;
     record_outputs(&cli.command);
     let settings = &init_sandbox(&cli.command, &output)?;
     let result = match &cli.command {

@@ -7,7 +7,8 @@ use clap::{ArgGroup, Args};
 use results::campaign::MANIFEST_FILE;
 use results::quote::escape_and_truncate_middle;
 use results::run_dir::{
-    DirLock, PLAN_FILE, RunDir, RunDirError, SHRUNK_DIR, disk_usage, remove_tree,
+    DirLock, PLAN_FILE, ResultKind, RunDir, RunDirError, SHRUNK_DIR, disk_usage, remove_result,
+    remove_tree,
 };
 use results::store::{self, IndexedRun, RetentionPolicy, RunFilter, StoreEntry};
 use results::{Exit, render};
@@ -19,7 +20,7 @@ use super::FatalError;
 use super::flags::format::Format;
 use super::output::{DETAIL_INDENT, Output};
 use crate::program::cache;
-use crate::run::store::{DEFAULT_STORE_DIR, now, result_dir};
+use crate::run::store::{DEFAULT_STORE_DIR, keep_from_pruning, now, result_dir};
 
 /// The default of `list runs --limit`.
 const DEFAULT_LIST_LIMIT: u32 = 50;
@@ -87,6 +88,7 @@ pub(crate) fn unpack_if_bundle(run: &Path) -> Result<PathBuf, FatalError> {
     }
 
     let dir = result_dir(None, "received", Seed(0))?;
+    keep_from_pruning(&dir);
     if let Err(error) = store::unpack(run, &dir) {
         let opened = RunDir::open(&dir);
         remove_tree(&dir)?;
@@ -271,6 +273,15 @@ pub(crate) struct PruneArgs {
     dry_run: bool,
 }
 
+/// Returns whether `dir` holds a result, or is empty because its command was killed at once.
+fn is_result(dir: &Path) -> std::io::Result<bool> {
+    let is_empty = || {
+        dir.read_dir()
+            .is_ok_and(|mut entries| entries.next().is_none())
+    };
+    Ok(ResultKind::find(dir)?.is_some() || is_empty())
+}
+
 /// Runs `splitbrain prune`, which deletes the results and cache entries that its flags do not keep.
 pub(crate) fn prune(args: &PruneArgs, output: &Output) -> Result<Exit, FatalError> {
     let retention = RetentionPolicy {
@@ -278,17 +289,31 @@ pub(crate) fn prune(args: &PruneArgs, output: &Output) -> Result<Exit, FatalErro
         max_count: args.keep,
         max_bytes: args.max_size.map(|mb| u64::from(mb) << 20),
     };
-    let entries = store::list_entries(&args.store);
+    let mut entries = Vec::new();
+    for entry in store::list_entries(&args.store) {
+        if is_result(&entry.path)? {
+            entries.push(entry);
+        }
+    }
     let expired_entries = retention.expired_entries(&entries, |entry| disk_usage(&entry.path));
 
     let mut removed_count = 0;
     for StoreEntry { path, .. } in expired_entries {
-        // Skip results that are still being written.
+        // Skip results that a command is reading or writing.
+        if path.parent().is_some_and(DirLock::is_in_use) {
+            continue;
+        }
         let Ok(_lock) = DirLock::acquire(path) else {
             continue;
         };
         if !args.dry_run {
-            remove_tree(path)?;
+            remove_result(path)?;
+            if path.exists() {
+                let dir = path.display();
+                output.info(&format!(
+                    "Kept the files in {dir} that Splitbrain did not write."
+                ));
+            }
         }
         output.print(&format!("{}\n", path.display()))?;
         removed_count += 1;

@@ -186,6 +186,13 @@ impl SuiteSource for SuiteSelection {
         select_items(load(&self.name, settings)?, &self.items)
     }
 
+    fn without_selection(&self) -> Option<Self> {
+        (!self.items.is_empty()).then(|| Self {
+            items: Vec::new(),
+            ..self.clone()
+        })
+    }
+
     fn request(
         &self,
         suite: &Suite,

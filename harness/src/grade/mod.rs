@@ -8,6 +8,7 @@
 //! help of `finder` and `probe`. `layout` knows which files a submission must have.
 //!
 //! - `worker`: grades each submission in a confined worker.
+//! - `regrade`: replaces an earlier grade, or some of its items.
 //! - `class`: grades a directory of submissions.
 //! - [`mutation`]: mutation testing of suites.
 
@@ -21,6 +22,7 @@ mod observer;
 mod partial;
 mod points;
 mod probe;
+pub(crate) mod regrade;
 mod runs;
 mod source;
 mod start;

@@ -39,6 +39,9 @@ pub(crate) trait SuiteSource: Clone + Serialize + DeserializeOwned {
     /// Loads the suite.
     fn load(&self, settings: &Settings) -> Result<Suite, FatalError>;
 
+    /// Returns the same suite with all of its items, or `None` if none is left out.
+    fn without_selection(&self) -> Option<Self>;
+
     /// Returns the command line that grades `target`.
     fn command(&self, target: &GradeTarget, settings: &Settings) -> String;
 

@@ -3,7 +3,7 @@
 
 use checker::Verdict;
 use results::VerdictDocument;
-use results::run_dir::{START_DIR, remove_tree};
+use results::run_dir::{START_DIR, remove_result};
 use serde_json::Value;
 use workloads::event::{NodeEvent, NodeEventKind, Problem};
 use workloads::suite::{Item, ItemKind};
@@ -59,7 +59,7 @@ impl Grader<'_> {
         let passed = is_ready || (was_spawned && !all_send_init);
         if passed || document.verdict != Verdict::Invalid {
             // The items' own runs are more informative. A failed removal is harmless.
-            let _ = remove_tree(&dir);
+            let _ = remove_result(&dir);
             return None;
         }
         Some(document)

@@ -11,7 +11,8 @@ use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use results::run_dir::{
-    PROGRAMS_DIR, REMOVED_FILE, disk_usage, open_regular_file, remove_tree, trim_to_size,
+    PROGRAMS_ARCHIVE, PROGRAMS_DIR, REMOVED_FILE, disk_usage, open_regular_file, remove_tree,
+    trim_to_size,
 };
 use results::untrusted::UntrustedDir;
 use sandbox::lookup;
@@ -24,8 +25,6 @@ use crate::os::list_dir;
 use crate::program::sandbox_policy::SUBMISSION_MARKER_EXTENSION;
 use crate::program::{Program, Settings};
 
-/// The archive in the results of a submission.
-const ARCHIVE_FILE: &str = "programs.tar.gz";
 /// The name of the workspace. A replay recognizes the recorded paths by it.
 const WORKSPACE_NAME: &str = "splitbrain-submission";
 
@@ -60,7 +59,7 @@ pub(crate) fn save(workspace: &Path, results_dir: &Path, max_bytes: u64) -> io::
     }
 
     let source = UntrustedDir::open(&copy)?;
-    let file = File::create(results_dir.join(ARCHIVE_FILE))?;
+    let file = File::create(results_dir.join(PROGRAMS_ARCHIVE))?;
     let mut archive = tar::Builder::new(GzEncoder::new(file, Compression::fast()));
     // The submission can make its own files unreadable, which spoils only its replays.
     for entry in WalkDir::new(&copy).min_depth(1).into_iter().flatten() {
@@ -112,11 +111,11 @@ pub(crate) fn restore(program: &mut Program, record: &Path, settings: &Settings)
 
 fn find_archive(record: &Path) -> io::Result<PathBuf> {
     let record = record.canonicalize()?;
-    let mut candidates = record.ancestors().map(|dir| dir.join(ARCHIVE_FILE));
+    let mut candidates = record.ancestors().map(|dir| dir.join(PROGRAMS_ARCHIVE));
     candidates
         .find(|file| lookup::is_file(file))
         .ok_or_else(|| {
-            let message = format!("its result has no {ARCHIVE_FILE}");
+            let message = format!("its result has no {PROGRAMS_ARCHIVE}");
             io::Error::new(io::ErrorKind::NotFound, message)
         })
 }

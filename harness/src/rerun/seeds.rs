@@ -124,6 +124,7 @@ impl Batch for SeedBatch<'_> {
         result: TaskResult<RunRequest>,
     ) -> Result<(), FatalError> {
         let run = result.map_err(|error| FatalError::new(Exit::Io, error.to_string()))?;
+        run::store::keep_from_pruning(run.run_dir.as_ref());
         let mut anomalies = run.checks.iter().flat_map(|check| &check.anomalies);
         self.is_futile |= run.nodes.iter().all(|node| node.starts == 0)
             || anomalies.any(|anomaly| anomaly.kind == AnomalyKind::StartFailed);

@@ -9,6 +9,7 @@ use workloads::Scenario;
 
 use super::auth_tag::TaggedJson;
 use super::clock::SelectedClock;
+use super::store::keep_from_pruning;
 use super::{RunLocation, environment, plan_file};
 use crate::driver::RunSpec;
 use crate::program::sandbox_policy::file_modes;
@@ -52,7 +53,9 @@ pub(super) fn create_run_dir(
         RunLocation::Exact(path) | RunLocation::Unabridged(path) => RunDir::create_at(path)?,
         RunLocation::UnderRoot(root) => {
             let seed = results::seed::display(&plan.seed);
-            RunDir::create(root, &scenario.name, &jiff::Zoned::now(), &seed)?
+            let directory = RunDir::create(root, &scenario.name, &jiff::Zoned::now(), &seed)?;
+            keep_from_pruning(directory.path());
+            directory
         }
     };
 

@@ -18,6 +18,7 @@ use crate::driver::real_time::Proxy;
 use crate::driver::{NodeReport, RunSpec, StopHandle, WorkDirs, real_time, virtual_time};
 use crate::prepare::scenario::{Machine, StagedFiles};
 use crate::program::Settings;
+use crate::program::fingerprint::installed;
 use crate::program::sandbox_policy::{file_modes, host_user};
 use crate::supervisor::kill_strays;
 
@@ -75,7 +76,10 @@ impl Host {
             let work_dirs = &self.work_dirs;
             let result = match &mut self.clock {
                 HostClock::Virtual(world) => {
-                    virtual_time::run(spec, world, work_dirs, sink, &mut stop, probes).await
+                    let result =
+                        virtual_time::run(spec, world, work_dirs, sink, &mut stop, probes).await;
+                    installed::announce(world, spec.settings);
+                    result
                 }
                 // The machine has passed the probe for virtual time, but has failed since.
                 HostClock::Real(reason, _) if !spec.layers.is_empty() => {

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use engine::plan::{Plan, PlanError, Trust};
 use results::Exit;
-use results::outcome::{CLASS_FILE, EXPORT_DIR, GRADE_FILE};
+use results::outcome::{CLASS_FILE, GRADE_FILE};
 use results::run_dir::{
     ENVIRONMENT_FILE, NODES_DIR, PLAN_FILE, PROGRAMS_DIR, RunDirError, read_schema, read_text,
 };
@@ -168,7 +168,7 @@ pub(crate) fn find(path: &Path) -> std::io::Result<Vec<PathBuf>> {
         let is_root = entry.depth() == 0;
         let is_subdirectory = !is_root && entry.file_type().is_dir();
 
-        if is_subdirectory && holds_program_files(path) {
+        if is_subdirectory && is_skipped_in_grade(path) {
             entries.skip_current_dir();
         } else if (is_root || is_subdirectory) && path.join(ENVIRONMENT_FILE).exists() {
             plans.push(path.join(PLAN_FILE));
@@ -191,11 +191,13 @@ fn may_be_plan(path: &Path) -> bool {
     schema.starts_with("splitbrain/run/") || !schema.starts_with("splitbrain/")
 }
 
-/// Returns whether `dir` is a part of a grade that the graded program has filled.
-fn holds_program_files(dir: &Path) -> bool {
+/// Returns whether `dir` is a part of a grade that the graded program has filled, or is hidden
+/// there, as replaced grades are.
+fn is_skipped_in_grade(dir: &Path) -> bool {
     let is_grade = |dir: &Path| dir.join(GRADE_FILE).exists() || dir.join(CLASS_FILE).exists();
-    let names = [PROGRAMS_DIR, NODES_DIR, EXPORT_DIR];
-    names.iter().any(|name| dir.ends_with(name)) && dir.ancestors().skip(1).any(is_grade)
+    let name = dir.file_name().unwrap_or_default().to_string_lossy();
+    let is_skipped = name.starts_with('.') || [PROGRAMS_DIR, NODES_DIR].contains(&&*name);
+    is_skipped && dir.ancestors().skip(1).any(is_grade)
 }
 
 /// Returns the program that a plan names.

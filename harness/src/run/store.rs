@@ -1,12 +1,15 @@
-//! The default run store, which gets every result that has no `--out` directory.
+//! Chooses and claims the directory of a result. Without `--out`, it is in the default store.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 
 use results::RunDir;
-use results::run_dir::RunDirError;
+use results::run_dir::{DirLock, ResultKind, RunDirError};
 use workloads::random::Seed;
 
 pub(crate) use crate::program::files::DEFAULT_STORE_DIR;
+use crate::program::fingerprint::is_recorded_output;
 
 /// Returns the current date and time.
 #[expect(clippy::disallowed_methods, reason = "results are named by date")]
@@ -27,6 +30,54 @@ pub(crate) fn result_dir(
     let seed = results::seed::display(&seed);
     let dir = RunDir::create(store, name, &now(), &seed)?;
     Ok(dir.path().to_owned())
+}
+
+/// Locks `dir` for a result of this `kind`, unless it holds something else. Exports and redirected
+/// output may be in it.
+pub(crate) fn claim_dir(dir: &Path, kind: ResultKind) -> Result<DirLock, RunDirError> {
+    results::writing::claim_dir(dir, kind, &is_recorded_output)
+}
+
+/// Checks that `out` may get `count` runs. Several go into its subdirectories `1` to `count`, and
+/// need the lock that this returns. A single run locks its own directory.
+pub(crate) fn claim_run_dirs(
+    out: Option<&Path>,
+    count: usize,
+) -> Result<Option<DirLock>, RunDirError> {
+    let Some(out) = out else {
+        return Ok(None);
+    };
+    let check = |dir: &Path| -> Result<(), RunDirError> {
+        if dir.exists() {
+            claim_dir(dir, ResultKind::Run)?;
+        }
+        Ok(())
+    };
+    if count == 1 {
+        check(out)?;
+        return Ok(None);
+    }
+
+    let lock = DirLock::acquire(out)?;
+    for number in 1..=count {
+        check(&out.join(number.to_string()))?;
+    }
+    Ok(Some(lock))
+}
+
+/// Keeps `prune` away from the stored result that contains `path` until this process exits. That
+/// includes the results of the same name, because replays and shrunk runs are written next to it.
+pub(crate) fn keep_from_pruning(path: &Path) {
+    static LOCKS: Mutex<BTreeMap<PathBuf, DirLock>> = Mutex::new(BTreeMap::new());
+
+    let real_path = path.canonicalize().unwrap_or_default();
+    let mut locks = LOCKS.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(group) = results::store::find_group(&real_path)
+        && !locks.contains_key(group)
+        && let Some(lock) = DirLock::share(group)
+    {
+        locks.insert(group.to_owned(), lock);
+    }
 }
 
 /// Returns the directories of the stored results, newest first.

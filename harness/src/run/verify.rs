@@ -6,7 +6,7 @@ use checker::Verdict;
 use checker::report::{CheckResult, Evidence};
 use engine::plan::Plan;
 use results::document::{DeterminismLevel, SIMULATION_CHECK_NAME, StopReason, TimeMode};
-use results::run_dir::remove_tree;
+use results::run_dir::remove_result;
 use results::{RunDir, VerdictDocument};
 
 use super::builds::DETECTOR_CHECK_NAME;
@@ -138,7 +138,7 @@ fn second_run_dir(first: &Path) -> PathBuf {
 /// Removes the second run's directory. Errors are ignored, because a leftover directory is
 /// harmless.
 fn remove_second_run(second: &Path) {
-    let _ = remove_tree(second);
+    let _ = remove_result(second);
 }
 
 fn replay_check(comparison: &Comparison, second: &Path) -> CheckResult {

@@ -47,6 +47,7 @@ impl<B: Batch> RunningTasks<B> {
         let task = &mut self.tasks[index];
         match serde_json::from_slice::<WorkerMessage<B::Task>>(line.as_bytes()) {
             Ok(WorkerMessage::Step(limit)) => return Some(limit),
+            Ok(WorkerMessage::InstalledFiles(paths)) => batch.on_installed_files(&task.tag, paths),
             Ok(WorkerMessage::Notice(notice)) => batch.on_notice(&task.tag, notice),
             Ok(WorkerMessage::Output(output)) => task.output = Some(output),
             // The worker was killed in the middle of the line, which its exit will show.

@@ -15,6 +15,7 @@ use crate::os::deadline;
 use crate::os::terminal::Stream;
 use crate::program::Settings;
 use crate::program::environment::env_var;
+use crate::program::fingerprint::installed;
 use crate::program::sandbox_policy::prepare_process;
 use crate::supervisor::cancellation::RunLimits;
 
@@ -47,6 +48,8 @@ impl<T> Job<T> {
 pub(super) enum WorkerMessage<T: Task> {
     /// A step with this time limit starts.
     Step(Duration),
+    /// The programs of a run have opened these installed files.
+    InstalledFiles(Vec<String>),
     Notice(T::Notice),
     Output(T::Output),
 }
@@ -84,6 +87,9 @@ pub(crate) fn serve_task<T: Task>(
         Some(follow_parent(parent_pid, dir)?)
     };
 
+    installed::set_listener(|paths| {
+        let _ = WorkerMessage::<T>::InstalledFiles(paths).send();
+    });
     if let Some(text) = &job.given_seed {
         results::seed::set_cli_arg(text);
     }

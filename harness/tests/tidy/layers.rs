@@ -32,7 +32,7 @@ const LAYERS: &[(&str, &str)] = &[
     (
         "results",
         "quote message_body untrusted seed exit document run_dir campaign schema outcome store \
-         timeline trace render",
+         writing timeline trace render",
     ),
     (
         "harness/vtime",

@@ -12,6 +12,7 @@ use super::document::{CampaignDocument, StoredVerdicts};
 use super::migrate;
 use super::records::{Manifest, Records, RunRecord};
 use crate::document::VerdictDocument;
+use crate::run_dir::names::{CAMPAIGN_FILE, CHANGES_FILE, MANIFEST_FILE, RECORDS_FILE};
 use crate::run_dir::{
     RunDirError, check_format, is_present, open_regular_file, read_json, read_line, read_text,
     read_verdict, readable_entries, resolve_subdir, write_atomically, write_json,
@@ -20,14 +21,6 @@ use crate::run_dir::{
 /// The maximum size of the records file, enough for about ten million runs.
 const MAX_RECORDS_BYTES: u64 = 4 << 30;
 
-/// The name of the file that holds the campaign's manifest.
-pub const MANIFEST_FILE: &str = "manifest.json";
-/// The name of the JSON Lines file with one record per completed run.
-pub const RECORDS_FILE: &str = "results.jsonl";
-/// The name of the file that holds the campaign's `CampaignDocument`.
-pub const CAMPAIGN_FILE: &str = "campaign.json";
-/// The name of the file that holds the comparison with the previous campaign.
-const CHANGES_FILE: &str = "changes.json";
 /// The name of the directory that contains the run directories, each named after its run ID.
 pub const RUNS_DIR: &str = "runs";
 

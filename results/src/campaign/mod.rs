@@ -23,8 +23,10 @@ pub use anomalies::{AnomalyCount, Category};
 pub use cell_result::CellResult;
 pub use changes::{Change, ChangeStatus, Changes};
 pub use coverage::{Coverage, UntriedFaults};
-pub use directory::{CAMPAIGN_FILE, CampaignDir, MANIFEST_FILE, RECORDS_FILE, RUNS_DIR};
+pub use directory::{CampaignDir, RUNS_DIR};
 pub use document::{CampaignDocument, ControlResult};
 pub use fault_table::{FaultRow, InjectionOutcome, InjectionResult};
 pub use records::{Cell, Manifest, Origin, ParseShardError, Records, RunRecord, Shard};
 pub use triggers::{Diagnosis, KnownFailures, Trigger};
+
+pub use crate::run_dir::names::{CAMPAIGN_FILE, MANIFEST_FILE, RECORDS_FILE};

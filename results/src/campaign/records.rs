@@ -12,9 +12,9 @@ use serde::{Deserialize, Serialize};
 use workloads::campaign::Injection;
 
 use super::coverage::Coverage;
-use super::directory::RECORDS_FILE;
 use super::triggers::Diagnosis;
 use crate::document::{FindingKey, as_pairs};
+use crate::run_dir::names::RECORDS_FILE;
 
 /// The largest number of runs that a campaign file can plan.
 const MAX_PLANNED_RUNS: u64 = 10_000_000;

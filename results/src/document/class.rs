@@ -239,7 +239,8 @@ impl Submission {
     /// Returns whether grading has ended for this submission, with or without a score.
     #[must_use]
     pub fn is_finished(&self) -> bool {
-        !self.grade.inputs_hash.is_empty() || self.grade.verdict != Verdict::Unknown
+        let is_decided = self.grade.verdict != Verdict::Unknown && !self.grade.has_pending_items();
+        !self.grade.inputs_hash.is_empty() || is_decided
     }
 
     /// Describes the first failure, or the reason why the submission was not graded. Returns an

@@ -79,6 +79,39 @@ impl GradeDocument {
         }
     }
 
+    /// Returns this grade with the items of `all_items` that it lacks, and in their order. Without
+    /// any, it stays as it is.
+    #[must_use]
+    pub fn with_other_items(self, all_items: &[ItemResult]) -> Self {
+        if all_items.is_empty() {
+            return self;
+        }
+
+        let mut items = Vec::new();
+        for other in all_items {
+            let own = self.items.iter().find(|item| item.id == other.id);
+            items.push(own.unwrap_or(other).clone());
+        }
+        let has_started = items.iter().any(|item| item.verdict != Verdict::Invalid);
+        let totals = Self::new("", "", &[], items);
+        Self {
+            points: totals.points,
+            max_points: totals.max_points,
+            verdict: totals.verdict,
+            items: totals.items,
+            start: self.start.filter(|_| !has_started),
+            ..self
+        }
+    }
+
+    /// Returns whether an item of a class is still waiting to be graded.
+    #[must_use]
+    pub fn has_pending_items(&self) -> bool {
+        self.items
+            .iter()
+            .any(|item| item.cause == ItemCause::NotRun)
+    }
+
     /// Returns whether a problem of the machine kept any item from being decided.
     #[must_use]
     pub fn has_machine_failure(&self) -> bool {
@@ -125,13 +158,13 @@ impl GradeDocument {
     }
 
     /// Returns the points, or `None` if the program was not graded: the machine is known to have
-    /// failed, or none of the attempted items was decided.
+    /// failed, an item is pending, or none of the attempted items was decided.
     ///
     /// Any other undecided item only earns no points. A program can cause that on purpose, so it
     /// must not affect the remaining items.
     #[must_use]
     pub fn score(&self) -> Option<u32> {
-        if self.has_machine_failure() {
+        if self.has_machine_failure() || self.has_pending_items() {
             return None;
         }
 

@@ -31,7 +31,7 @@ pub enum ItemCause {
     WrongLayout,
     /// The build reached its CPU time limit or disk limit.
     BuildLimit,
-    /// Grading was interrupted, or the submission belongs to a missing shard.
+    /// Grading was interrupted, `--item` has left the item out, or its shard is missing.
     NotRun,
     /// A label that only groups equal failures, such as the location of a crash.
     #[strum(default, transparent)]
@@ -81,7 +81,9 @@ impl ItemCause {
             Self::Unreadable | Self::WrongLayout => {
                 "Repair the files or ask for a new submission, and run the same command again."
             }
-            Self::NotRun => "Run the same command again, or merge the missing shard.",
+            Self::NotRun => {
+                "Run the same command again, with all items, or merge the missing shard."
+            }
             Self::None | Self::NotAttempted | Self::Other(_) => {
                 "Undecided items earn no points. The submission's page shows what happened."
             }

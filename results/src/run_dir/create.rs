@@ -5,12 +5,7 @@ use std::io;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
-use super::remove::remove_tree;
-use super::{
-    CANDIDATE_DIR, ENVIRONMENT_FILE, HISTORY_FILE, JOURNAL_FILE, NODES_DIR, PLAN_FILE,
-    PROGRAMS_DIR, REMOVED_FILE, REPORT_FILE, RunDirError, SCENARIO_FILE, SHRINK_FILE, SHRUNK_DIR,
-    VERDICT_FILE, WORKLOAD_FILE,
-};
+use super::{OwnFiles, RUN_FILES, ResultKind, RunDirError, is_present};
 
 /// Name of the symlink to the most recent run. It is a sibling of the workload directories.
 pub const LATEST_LINK: &str = "latest";
@@ -19,27 +14,6 @@ pub const LATEST_LINK: &str = "latest";
 pub const IGNORE_FILE: &str = ".gitignore";
 /// The contents of [`IGNORE_FILE`], which tell it from a file of the user.
 pub const IGNORE_TEXT: &str = "# Created by Splitbrain.\n*\n";
-
-/// Names of all files and directories that a run can create in its directory.
-///
-/// `remove_previous_run` removes them in this order. The verdict comes first, so that a kill cannot
-/// leave a stale verdict next to newer files.
-pub(crate) const RUN_FILES: &[&str] = &[
-    VERDICT_FILE,
-    REPORT_FILE,
-    SHRINK_FILE,
-    SHRUNK_DIR,
-    CANDIDATE_DIR,
-    REMOVED_FILE,
-    HISTORY_FILE,
-    JOURNAL_FILE,
-    NODES_DIR,
-    PROGRAMS_DIR,
-    SCENARIO_FILE,
-    WORKLOAD_FILE,
-    ENVIRONMENT_FILE,
-    PLAN_FILE,
-];
 
 /// Creates `<root>/<workload>/<time>-<seed>`, with a numeric suffix if that exists. If this
 /// creates `root` too, Git ignores it.
@@ -82,46 +56,49 @@ pub fn create_unique_dir(
 }
 
 /// Atomically points the symlink `<root>/latest` to `path`. Errors are ignored, because the file
-/// system may not support symlinks or the name may be taken by a directory.
+/// system may not support symlinks or the name may be taken by the user.
 pub(super) fn update_latest_link(root: &Path, path: &Path) {
     let Ok(target) = path.strip_prefix(root) else {
         return;
     };
+    let name = root.join(LATEST_LINK);
+    if is_present(&name) && !name.is_symlink() {
+        return;
+    }
+
     let link = tempfile::Builder::new()
         .prefix(".latest.")
         .make_in(root, |link| symlink(target, link));
     if let Ok(link) = link {
         // On failure the temporary link is removed when it is dropped.
-        let _ = link.into_temp_path().persist(root.join(LATEST_LINK));
+        let _ = link.into_temp_path().persist(name);
     }
 }
 
-/// Removes the files of an earlier run from `path`. Fails without removing anything if the
-/// directory contains other files.
+/// Removes the files of an earlier run from `path`. Without one, fails if a file has a name that a
+/// run needs.
 pub(super) fn remove_previous_run(path: &Path) -> Result<(), RunDirError> {
-    let mut entries = Vec::new();
-    for entry in fs::read_dir(path).map_err(RunDirError::read(path))? {
-        entries.push(entry.map_err(RunDirError::read(path))?.file_name());
+    if ResultKind::find(path).map_err(RunDirError::read(path))? == Some(ResultKind::Run) {
+        return OwnFiles::of_run(path)
+            .and_then(OwnFiles::remove)
+            .map_err(RunDirError::write(path));
     }
 
-    let is_run_file = |name: &std::ffi::OsString| RUN_FILES.iter().any(|known| name == known);
-    let is_run = entries.iter().any(|name| name == PLAN_FILE) && entries.iter().all(is_run_file);
-    if !entries.is_empty() && !is_run {
-        return Err(RunDirError::NotEmpty {
+    // A directory is shared with the files that the user has put into it.
+    let mut files = RUN_FILES.iter().map(|name| path.join(name));
+    match files.find(|file| file.symlink_metadata().is_ok_and(|file| !file.is_dir())) {
+        Some(file) => Err(RunDirError::NotEmpty {
             path: path.to_owned(),
-        });
+            kind: ResultKind::Run,
+            example: file,
+        }),
+        None => Ok(()),
     }
-
-    for name in RUN_FILES {
-        let file = path.join(name);
-        remove_tree(&file).map_err(RunDirError::write(&file))?;
-    }
-    Ok(())
 }
 
 /// Returns mode 0644 for output files. Temporary files would otherwise be readable only by their
 /// owner.
-pub(super) fn world_readable_permissions() -> Permissions {
+pub(crate) fn world_readable_permissions() -> Permissions {
     Permissions::from_mode(0o644)
 }
 

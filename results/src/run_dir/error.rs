@@ -3,21 +3,39 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use super::ResultKind;
 use crate::exit::Exit;
 use crate::quote::escape_and_truncate_end;
 
 /// An error from creating, writing or reading a run directory.
 #[derive(Debug, thiserror::Error)]
 pub enum RunDirError {
-    /// The directory contains files that do not belong to a run.
+    /// The directory for a result holds something else.
     #[error(
-        "refusing to overwrite {}: it is not empty and is not a run directory. Empty it or choose \
-         another directory",
-        path.display()
+        "refusing to overwrite {}: it is not empty and is not a {kind} directory, but has {}. \
+         Choose another directory",
+        path.display(),
+        example.display()
     )]
     NotEmpty {
         /// The directory.
         path: PathBuf,
+        /// The kind of the new result.
+        kind: ResultKind,
+        /// One of its entries.
+        example: PathBuf,
+    },
+    /// An export would replace a file that is not an earlier one.
+    #[error(
+        "refusing to overwrite {}: it is not {format} that Splitbrain has written. Choose another \
+         file, or delete this one",
+        path.display()
+    )]
+    ForeignFile {
+        /// The file.
+        path: PathBuf,
+        /// The format of the export, with an article.
+        format: &'static str,
     },
     /// Another run is writing to the directory.
     #[error(
@@ -128,7 +146,10 @@ impl RunDirError {
     #[must_use]
     pub fn exit_code(&self) -> Exit {
         match self {
-            Self::NotEmpty { .. } | Self::InUse { .. } | Self::Create { .. } => Exit::CannotCreate,
+            Self::NotEmpty { .. }
+            | Self::ForeignFile { .. }
+            | Self::InUse { .. }
+            | Self::Create { .. } => Exit::CannotCreate,
             Self::Write { .. } => Exit::Io,
             Self::Read { source, .. } => match source.kind() {
                 io::ErrorKind::NotFound => Exit::NoInput,

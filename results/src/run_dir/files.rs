@@ -4,8 +4,9 @@
 //! This crate therefore reads all JSON with `from_slice`, and offers functions without type
 //! parameters for its large documents, such as [`super::write_verdict`].
 
+use std::ffi::OsStr;
 use std::fs::{self, DirEntry, File};
-use std::io::{self, BufRead, Write};
+use std::io::{self, BufRead, Read, Write};
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
@@ -36,6 +37,15 @@ pub(crate) fn read_line(reader: impl BufRead, line: &mut Vec<u8>) -> io::Result<
         return Err(io::Error::new(io::ErrorKind::InvalidData, message));
     }
     Ok(())
+}
+
+/// Returns the start of a file as text, which is enough to recognize its format.
+pub(crate) fn read_head(file: impl Read) -> io::Result<String> {
+    const MAX_HEAD_BYTES: u64 = 64 << 10;
+
+    let mut head = Vec::new();
+    file.take(MAX_HEAD_BYTES).read_to_end(&mut head)?;
+    Ok(String::from_utf8_lossy(&head).into_owned())
 }
 
 /// Returns whether anything has this name. A broken link or a pipe counts, so that reading it gives
@@ -143,4 +153,11 @@ pub fn write_atomically(path: &Path, bytes: &[u8]) -> Result<(), RunDirError> {
         Ok(())
     };
     write().map_err(RunDirError::write(path))
+}
+
+/// Returns whether `name` is that of a file that is being written atomically.
+#[must_use]
+pub fn is_temporary(name: &OsStr) -> bool {
+    let suffix = name.as_encoded_bytes().strip_prefix(b".tmp");
+    suffix.is_some_and(|suffix| suffix.len() == 6 && suffix.iter().all(u8::is_ascii_alphanumeric))
 }

@@ -52,7 +52,7 @@ fn is_inaccessible(error: &io::Error) -> bool {
     )
 }
 
-fn link_or_copy(from: &Path, to: &Path) -> io::Result<()> {
+pub(super) fn link_or_copy(from: &Path, to: &Path) -> io::Result<()> {
     if fs::hard_link(from, to).is_ok() {
         return Ok(());
     }

@@ -13,7 +13,7 @@ const MAX_RETRIES: u32 = 500;
 /// The delay before each retry.
 const RETRY_DELAY: Duration = Duration::from_millis(10);
 
-/// An exclusive advisory lock (`flock`) on a directory. The lock is released when the last clone is
+/// An advisory lock (`flock`) on a directory. The lock is released when the last clone is
 /// dropped.
 #[derive(Debug, Clone)]
 pub struct DirLock {
@@ -28,6 +28,23 @@ impl DirLock {
         File::open(path.join(".")).is_ok_and(|directory| {
             matches!(directory.try_lock_shared(), Err(TryLockError::WouldBlock))
         })
+    }
+
+    /// Takes a shared lock on a directory, unless it has an exclusive one.
+    #[must_use]
+    pub fn share(path: &Path) -> Option<Self> {
+        let directory = File::open(path.join(".")).ok()?;
+        directory.try_lock_shared().ok()?;
+        Some(Self {
+            _directory: Some(Arc::new(directory)),
+        })
+    }
+
+    /// Returns `true` if the directory at `path` has a lock of either kind.
+    #[must_use]
+    pub fn is_in_use(path: &Path) -> bool {
+        File::open(path.join("."))
+            .is_ok_and(|directory| matches!(directory.try_lock(), Err(TryLockError::WouldBlock)))
     }
 
     /// Creates the directory if necessary, and locks it. Does not wait for another run.
@@ -73,7 +90,7 @@ mod tests {
         let temp = tempfile::tempdir().expect("create temp dir");
         let path = temp.path().join("run");
         let first = RunDir::create_at(&path).expect("the directory is not locked");
-        fs::write(path.join("plan.json"), "{}").expect("write plan");
+        fs::write(path.join("plan.json"), r#"{"schema":"splitbrain/run/1"}"#).expect("write plan");
         let error = RunDir::create_at(&path).expect_err("in use");
         assert!(matches!(error, RunDirError::InUse { .. }), "{error}");
         assert!(path.join("plan.json").exists(), "nothing was changed");

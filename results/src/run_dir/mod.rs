@@ -20,8 +20,10 @@ mod line;
 mod link;
 mod lock;
 mod lookup;
+pub(crate) mod names;
 mod node_log;
 mod outputs;
+mod own_files;
 mod remove;
 mod sequence;
 mod stored;
@@ -36,15 +38,15 @@ use serde::Serialize;
 use workloads::event::RUN_FORMAT;
 
 use crate::document::{EnvironmentDocument, Evidence, SequenceRow, VerdictDocument};
-pub(crate) use create::RUN_FILES;
+pub(crate) use create::world_readable_permissions;
 pub use create::{IGNORE_FILE, IGNORE_TEXT, LATEST_LINK, create_unique_dir};
 pub use error::RunDirError;
 pub use events::{EventReader, EventWriter, RecordingSummary};
 pub use files::{
-    MAX_LOG_FILE_BYTES, open_regular_file, read_json, read_text, resolve_subdir, write_atomically,
-    write_json,
+    MAX_LOG_FILE_BYTES, is_temporary, open_regular_file, read_json, read_text, resolve_subdir,
+    write_atomically, write_json,
 };
-pub(crate) use files::{is_present, read_line, readable_entries};
+pub(crate) use files::{is_present, read_head, read_line, readable_entries};
 pub use format::read_schema;
 pub(crate) use format::{check_format, read_document};
 pub use history::HistoryReader;
@@ -54,9 +56,12 @@ pub use line::JournalLine;
 pub use link::link_tree;
 pub use lock::DirLock;
 pub use lookup::EvidenceQuery;
+pub use names::PROGRAMS_ARCHIVE;
 pub use node_log::OutputLine;
 pub(crate) use node_log::{MAX_TOTAL_LOG_BYTES, read_output, read_timestamped_log};
 pub use outputs::{SAVED_SUFFIX, retain_files, save_files};
+pub use own_files::{OwnFiles, ResultKind, remove_result, remove_run};
+pub(crate) use own_files::{RUN_FILES, list, remove_if_empty};
 pub use remove::{make_writable, remove_tree};
 pub(crate) use stored::locate_grade;
 pub use stored::{START_DIR, read_verdict, replay_command, write_verdict};
@@ -109,7 +114,7 @@ pub fn has_recording(dir: &Path) -> bool {
 }
 
 /// Returns the run that contains `dir` as its shrunk run, or else `dir`. A new directory belongs
-/// next to that one, because a run with foreign entries cannot be replaced.
+/// next to that one, where `list runs` and `prune` find it.
 #[must_use]
 pub fn outermost_run(dir: &Path) -> &Path {
     match dir.parent() {
@@ -148,7 +153,7 @@ impl RunDir {
     ///
     /// # Errors
     ///
-    /// Fails if the directory contains other files, if another run is writing to it, or on an I/O
+    /// Fails if another file is in the way of those of a run, if another run is writing to it, or on an I/O
     /// error.
     pub fn create_at(path: &Path) -> Result<Self, RunDirError> {
         let lock = DirLock::acquire(path)?;

@@ -19,19 +19,20 @@ struct Entry {
     /// `u64::MAX` if a part of it cannot be measured.
     bytes: u64,
     children: Vec<Self>,
+    /// Whether it is a directory with an entry that must be kept.
+    must_stay: bool,
 }
 
 /// Deletes files until the tree takes at most `max_bytes`, and lists them in `dir/removed.txt`. The
-/// entries of `dir` that `keep` names are neither counted nor deleted.
+/// paths in `keep` are neither counted nor deleted.
 ///
 /// The entries of each directory share its space by max-min fairness. The largest files therefore
 /// go first, and a folder of many small files cannot displace its neighbors.
-pub fn trim_to_size(dir: &Path, keep: &[&str], max_bytes: u64) {
+pub fn trim_to_size(dir: &Path, keep: &[PathBuf], max_bytes: u64) {
     let mut entries = Vec::new();
     for path in list(dir).unwrap_or_default() {
-        let is_kept = path.ends_with(REMOVED_FILE) || keep.iter().any(|name| path.ends_with(name));
-        if !is_kept {
-            entries.push(measure(path, 0));
+        if !path.ends_with(REMOVED_FILE) && !keep.contains(&path) {
+            entries.push(measure(path, keep, 0));
         }
     }
     let mut excess = Vec::new();
@@ -45,7 +46,10 @@ pub fn remove_and_list(dir: &Path, mut paths: Vec<PathBuf>) {
     paths.retain(|path| super::is_present(path));
     remove_entries(
         dir,
-        paths.into_iter().map(|path| measure(path, 0)).collect(),
+        paths
+            .into_iter()
+            .map(|path| measure(path, &[], 0))
+            .collect(),
     );
 }
 
@@ -70,8 +74,9 @@ fn list(dir: &Path) -> Option<Vec<PathBuf>> {
     Some(entries.flatten().map(|entry| entry.path()).collect())
 }
 
-fn measure(path: PathBuf, depth: usize) -> Entry {
+fn measure(path: PathBuf, keep: &[PathBuf], depth: usize) -> Entry {
     let mut entry = Entry {
+        must_stay: keep.iter().any(|kept| kept.starts_with(&path)),
         path,
         bytes: u64::MAX,
         children: Vec::new(),
@@ -90,7 +95,8 @@ fn measure(path: PathBuf, depth: usize) -> Entry {
     {
         entry.children = paths
             .into_iter()
-            .map(|path| measure(path, depth + 1))
+            .filter(|path| !keep.contains(path))
+            .map(|path| measure(path, keep, depth + 1))
             .collect();
         let sizes = entry.children.iter().map(|child| child.bytes);
         entry.bytes = sizes.fold(MIN_ENTRY_BYTES, u64::saturating_add);
@@ -110,6 +116,8 @@ fn share_space(mut entries: Vec<Entry>, max_bytes: u64, excess: &mut Vec<Entry>)
         let share = (max_bytes - used) / (count - index) as u64;
         if entry.bytes <= share {
             used += entry.bytes;
+        } else if entry.must_stay {
+            used += share_space(entry.children, share, excess);
         } else if entry.children.is_empty() || share < MIN_ENTRY_BYTES {
             excess.push(entry);
         } else {
@@ -150,17 +158,18 @@ mod tests {
     #[test]
     fn largest_files_go_first() {
         let dir = tempfile::tempdir().unwrap();
-        for (name, kib) in [("small", 10), ("large", 500), ("kept", 900)] {
+        fs::create_dir(dir.path().join("a")).unwrap();
+        for (name, kib) in [("small", 10), ("a/large", 500), ("a/kept", 900)] {
             fs::write(dir.path().join(name), vec![1; kib << 10]).unwrap();
         }
         let sparse = fs::File::create(dir.path().join("sparse")).unwrap();
         sparse.set_len(1 << 30).unwrap();
 
-        trim_to_size(dir.path(), &["kept"], 100 << 10);
+        trim_to_size(dir.path(), &[dir.path().join("a/kept")], 100 << 10);
 
         assert!(dir.path().join("small").exists());
-        assert!(dir.path().join("kept").exists());
-        assert!(!dir.path().join("large").exists());
+        assert!(dir.path().join("a/kept").exists());
+        assert!(!dir.path().join("a/large").exists());
         assert!(!dir.path().join("sparse").exists());
     }
 

@@ -13,6 +13,6 @@ mod tests;
 pub(crate) use bundle::has_run;
 pub use bundle::{is_bundle, pack, unpack};
 pub use index::{INDEX_CACHE, Index, IndexedNames, RunFilter, RunPage, SortKey, list_runs};
-pub use retention::{RetentionPolicy, StoreEntry, list_entries};
+pub use retention::{RetentionPolicy, StoreEntry, find_group, list_entries};
 pub use rusqlite::Error as IndexError;
 pub use scan::{BatchKind, IndexedBatch, IndexedRun};

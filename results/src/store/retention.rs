@@ -31,6 +31,15 @@ pub fn list_entries(root: &Path) -> Vec<StoreEntry> {
     entries
 }
 
+/// Returns the `NAME` directory of a store in which `path` lies, if there is one.
+#[must_use]
+pub fn find_group(path: &Path) -> Option<&Path> {
+    let entries = path
+        .ancestors()
+        .filter(|dir| parse_start_time(dir).is_some());
+    entries.last()?.parent()
+}
+
 /// Lists the directories in `dir`, without following symbolic links.
 fn subdirectories(dir: &Path) -> impl Iterator<Item = PathBuf> {
     readable_entries(dir)

@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::Args;
 use results::outcome::{CommandOutcome, ResultDocument, write_class_file};
 use results::quote::shell_quote;
-use results::run_dir::DirLock;
+use results::run_dir::ResultKind;
 use results::{Exit, RunDir, render};
 use serde_json::json;
 use workloads::random::Seed;
@@ -23,12 +23,13 @@ use crate::cli::suite::{self, SuiteSelection};
 use crate::cli::{FatalError, scenario};
 use crate::grade::class::{ClassGrader, ClassRequest, SubmissionPlan, merge};
 use crate::grade::layout::SubmissionLayout;
+use crate::grade::regrade::GradeDir;
 use crate::grade::worker::{GivenProgram, GradeTask, given_access, grade_all, submission_access};
 use crate::grade::{GradeTarget, SuiteSource, most_relevant_run, unprepared_grade};
 use crate::prepare::{BuildOptions, PrepareError, is_project};
 use crate::program::sandbox_policy::{Trust, WorkerAccess, is_shared};
 use crate::program::{Program, Settings};
-use crate::run::store::{DEFAULT_STORE_DIR, result_dir};
+use crate::run::store::{DEFAULT_STORE_DIR, claim_dir, result_dir};
 use crate::workers::Executor;
 
 /// The next step for submissions whose program was not found.
@@ -265,11 +266,12 @@ fn grade_program(
         ..
     } = &args.program;
     let dir = result_dir(out.clone(), &format!("grade-{}", suite.name), target.seed)?;
-    let _lock = DirLock::acquire(&dir)?;
+    let _lock = claim_dir(&dir, ResultKind::Grade)?;
 
     reports.create_event_log()?;
     let mut executor = Executor::new(limits.to_run_limits(), None, *output, settings)?;
     let mut live = LiveGrade::start(suite, reports, output)?;
+    let grade_dir = GradeDir::begin(&dir, &source, suite, &target, output, settings)?;
     let document = match access {
         Ok(mut access) => {
             access.hidden.extend(reports.files());
@@ -280,6 +282,7 @@ fn grade_program(
                 target,
                 subject,
                 dir: dir.clone(),
+                all_items: grade_dir.all_items.clone(),
                 trust: args.trust(),
                 is_watched: output.progress || output.verbose,
                 steps: BTreeMap::new(),
@@ -289,7 +292,7 @@ fn grade_program(
             grade_all(vec![task], suite, &dir, &mut live, &mut executor)?;
             live.finish()
         }
-        Err(error) => unprepared_grade(suite, &error),
+        Err(error) => unprepared_grade(suite, &error).with_other_items(&grade_dir.all_items),
     };
 
     if let Some(run) = most_relevant_run(&document)
@@ -298,12 +301,14 @@ fn grade_program(
         RunDir::update_latest_link(Path::new(DEFAULT_STORE_DIR), Path::new(&run.run_dir));
     }
 
+    let is_interrupted = document.interrupted;
     let outcome = CommandOutcome {
-        dir,
+        dir: dir.clone(),
         document: ResultDocument::Grade(document),
     };
-    let exit = reports.print_and_publish(&outcome, *format, output, settings)?;
-    Ok(executor.signal_exit().unwrap_or(exit))
+    let exit = reports.print_and_publish(&outcome, *format, output, settings);
+    grade_dir.finish(is_interrupted, output)?;
+    Ok(executor.signal_exit().unwrap_or(exit?))
 }
 
 /// Validates `--bin` and `--dir`. Returns what they name, and the paths that its worker may use.

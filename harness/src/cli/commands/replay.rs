@@ -1,6 +1,5 @@
 //! `splitbrain replay`: re-runs a recorded test and compares the result with the original.
 
-use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use checker::Verdict;
@@ -11,9 +10,10 @@ use results::document::TimeMode;
 use results::quote::escape_and_truncate_end;
 use results::run_dir::{ENVIRONMENT_FILE, PLAN_FILE, REPORT_FILE, VERDICT_FILE};
 use results::store::is_bundle;
+use results::writing::Export;
 
 use crate::cli::flags::rerun_program::RerunProgram;
-use crate::cli::output::{DETAIL_INDENT, Output, cannot_create};
+use crate::cli::output::{DETAIL_INDENT, Output};
 use crate::cli::{FatalError, store};
 use crate::driver::virtual_time::capture::Capture;
 use crate::program::sandbox_policy::Trust;
@@ -21,6 +21,7 @@ use crate::program::{Program, Settings};
 use crate::rerun::replay::runner::{Replay, Replayer};
 use crate::rerun::replay::{format_report, replay_verdict};
 use crate::run::plan_file::{self, OpenRunError, StoredPlan};
+use crate::run::store::claim_run_dirs;
 use crate::supervisor::ClockMode;
 use crate::workers::{Executor, LimitFlags};
 
@@ -112,12 +113,14 @@ fn replay_run(
     output: &Output,
     settings: &Settings,
 ) -> Result<Exit, FatalError> {
+    claim_run_dirs(args.out.as_deref(), 1)?;
     let recorded = args
         .program
         .open_run(run, Some(&args.limits), output, settings)?;
     let (program, settings) = args.program.resolve(&recorded, "replay", run, settings)?;
     let mut executor = Executor::new(args.limits.to_run_limits(), None, *output, &settings)?;
     let mut replayer = args.replayer(&program, &mut executor);
+    let mut pcap = None;
     if let Some(path) = &args.pcap {
         if !recorded.plan.layout.has_network {
             return Err(FatalError::ignored_flag(
@@ -126,7 +129,7 @@ fn replay_run(
             ));
         }
 
-        let file = File::create(path).map_err(|error| cannot_create(path, &error))?;
+        let file = pcap.insert(Export::Pcap.create(path)?).file().try_clone()?;
         replayer.capture = Some(Capture::new(file, &recorded.plan.layout));
         replayer.clock = ClockMode::Virtual;
     }
@@ -136,6 +139,10 @@ fn replay_run(
         is_kept,
         comparison,
     } = replayer.replay_run(&recorded)?;
+    if let Some(pcap) = pcap {
+        pcap.commit()?;
+    }
+
     let exit = match comparison {
         Err(reason) => {
             output.info(&format!("{reason}\n"));
@@ -213,6 +220,7 @@ fn replay_plans(
     settings: &Settings,
 ) -> Result<Exit, FatalError> {
     let tests = load_tests(args, settings)?;
+    let _lock = claim_run_dirs(args.out.as_deref(), tests.len())?;
     let mut executor = Executor::new(args.limits.to_run_limits(), None, *output, settings)?;
 
     let mut verdicts = Vec::new();

@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use results::outcome::{CommandOutcome, ResultDocument};
 use results::render::{self, ReportComparison, TestReport};
-use results::run_dir::{REPORT_FILE, has_recording};
+use results::run_dir::{REPORT_FILE, RunDirError};
+use results::writing::Export;
 use results::{Exit, RunDir, store};
 
 use crate::campaign::refuse_damage;
@@ -16,7 +17,7 @@ use crate::cli::flags::report_flags::ReportFlags;
 use crate::cli::output::{Output, cannot_create};
 use crate::cli::store::{latest_result, unpack_if_bundle};
 use crate::program::Settings;
-use crate::run::report::save_html;
+use crate::run::report::{missing_pages, save_html};
 
 /// Arguments for `splitbrain report`.
 #[derive(Debug, Args)]
@@ -76,7 +77,7 @@ pub(crate) fn run(
             args.reports.refuse_scores()?;
         }
         if !has_files {
-            save_missing_run_reports(&outcome, settings)?;
+            save_missing_pages(&outcome, settings)?;
             save_html(&outcome, settings)?;
         }
         match args.format {
@@ -99,17 +100,23 @@ pub(crate) fn run(
     Ok(Exit::Valid)
 }
 
-/// Writes the reports that `grade` has left out, because their runs passed.
-fn save_missing_run_reports(
-    outcome: &CommandOutcome,
-    settings: &Settings,
-) -> Result<(), FatalError> {
-    if let ResultDocument::Grade(grade) = &outcome.document {
-        for run in grade.runs() {
-            let dir = Path::new(&run.run_dir);
-            if has_recording(dir) && !dir.join(REPORT_FILE).exists() {
-                save_html(&CommandOutcome::from_run(run), settings)?;
+/// Writes the pages that a result links to, but lacks.
+fn save_missing_pages(outcome: &CommandOutcome, settings: &Settings) -> Result<(), RunDirError> {
+    match &outcome.document {
+        ResultDocument::Run(_) => {}
+        // `grade` has left out those of the runs that passed.
+        ResultDocument::Grade(grade) => {
+            for run in grade.runs() {
+                missing_pages::save_for_run(run.run_dir.as_ref(), settings)?;
             }
+        }
+        ResultDocument::Class(class) => {
+            for submission in &class.submissions {
+                missing_pages::save_for_submission(&outcome.dir, submission, settings)?;
+            }
+        }
+        ResultDocument::Campaign(_, records) => {
+            missing_pages::save_for_campaign(&outcome.dir, records, settings)?;
         }
     }
     Ok(())
@@ -152,7 +159,7 @@ fn write_bundle(outcome: &CommandOutcome, file: &Path) -> Result<(), FatalError>
         ));
     };
     let run_dir = RunDir::open(&outcome.dir)?;
-    std::fs::File::create(file)
-        .and_then(|mut bundle| store::pack(run_dir.path(), &mut bundle))
-        .map_err(|error| cannot_create(file, &error))
+    let bundle = Export::Bundle.create(file)?;
+    store::pack(run_dir.path(), &mut bundle.file()).map_err(|error| cannot_create(file, &error))?;
+    Ok(bundle.commit()?)
 }

@@ -15,6 +15,7 @@ use crate::program::Settings;
 use crate::rerun::SearchLimits;
 use crate::rerun::shrink::report;
 use crate::rerun::shrink::runner::{shrink, shrink_target};
+use crate::run::store::claim_run_dirs;
 use crate::workers::{Executor, LimitFlags};
 
 /// Arguments for `splitbrain shrink`.
@@ -58,6 +59,7 @@ pub(crate) fn run(
     output: &Output,
     settings: &Settings,
 ) -> Result<Exit, FatalError> {
+    claim_run_dirs(args.out.as_deref(), 1)?;
     let run = store::run_or_latest(args.run.as_deref(), "shrink", output)?;
     let recorded = args
         .program

@@ -8,7 +8,6 @@ use checker::report::Score;
 use clap::Args;
 use results::document::MultiRunDocument;
 use results::outcome::CommandOutcome;
-use results::run_dir::DirLock;
 use results::{Exit, RunDir, VerdictDocument, render};
 use workloads::event::{MessageEvent, MessageEventKind};
 use workloads::loader::FileLoader;
@@ -24,7 +23,7 @@ use crate::cli::{FatalError, scenario};
 use crate::program::{Program, Settings};
 use crate::rerun::shrink::quick::{Budget, WORK_PER_FAILURE, shrink_failure};
 use crate::rerun::{crash_points, seeds};
-use crate::run::store::DEFAULT_STORE_DIR;
+use crate::run::store::{DEFAULT_STORE_DIR, claim_run_dirs};
 use crate::run::{RunLocation, RunRequest};
 use crate::workers::{Executor, ProgressLine};
 
@@ -156,13 +155,9 @@ fn run_seeds(
     }
 
     args.run.validate(scenario, &options)?;
+    let _lock = claim_run_dirs(args.program.out.as_deref(), args.seeds as usize)?;
     let program = crate::cli::program::prepare(program, &scenario.name, settings)?;
     let first_seed = args.program.seed.unwrap_or_else(random_seed);
-    let _lock = match &args.program.out {
-        Some(dir) if args.seeds > 1 => Some(DirLock::acquire(dir)?),
-        // A single run locks its own directory.
-        _ => None,
-    };
 
     let mut executor = Executor::new(
         args.program.limits.to_run_limits(),

@@ -12,12 +12,13 @@ use results::document::MultiRunDocument;
 use results::outcome::{CommandOutcome, ResultDocument};
 use results::render::{self, LinkBase, TestReport};
 use results::run_dir::REPORT_FILE;
+use results::writing::Export;
 use serde::Serialize;
 use serde_json::json;
 
 use crate::cli::FatalError;
 use crate::cli::flags::format::Format;
-use crate::cli::output::{Output, cannot_create, write_file};
+use crate::cli::output::{Output, cannot_create};
 use crate::grade::exit_code;
 use crate::program::Settings;
 use crate::program::fingerprint::record_output;
@@ -80,8 +81,8 @@ fn append_to_file(path: &Path, text: &str) -> Result<(), FatalError> {
     Ok(())
 }
 
-fn write_report(path: &Path, text: impl AsRef<[u8]>) -> Result<(), FatalError> {
-    write_file(path, text)?;
+fn write_report(format: Export, path: &Path, text: impl AsRef<[u8]>) -> Result<(), FatalError> {
+    format.write(path, text.as_ref())?;
     record_output(path);
     Ok(())
 }
@@ -106,7 +107,7 @@ impl ReportFlags {
     /// Writes one JUnit report for all seeds of a test command, if it was requested.
     pub(crate) fn write_multi_run_junit(&self, runs: &MultiRunDocument) -> Result<(), FatalError> {
         match &self.junit {
-            Some(file) => write_report(file, render::multi_run_to_junit(runs)?),
+            Some(file) => write_report(Export::Junit, file, render::multi_run_to_junit(runs)?),
             None => Ok(()),
         }
     }
@@ -189,7 +190,9 @@ impl ReportFlags {
         grade: &results::GradeDocument,
     ) -> Result<(), FatalError> {
         match &self.gradescope {
-            Some(file) => write_report(file, render::grade_to_gradescope(grade)),
+            Some(file) => {
+                write_report(Export::Gradescope, file, render::grade_to_gradescope(grade))
+            }
             None => Ok(()),
         }
     }
@@ -293,10 +296,14 @@ impl ReportFlags {
             results.push(write_junit(file, outcome, report));
         }
         if let Some(file) = &self.markdown {
-            results.push(write_report(file, report.to_markdown(usize::MAX)));
+            results.push(write_report(
+                Export::Markdown,
+                file,
+                report.to_markdown(usize::MAX),
+            ));
         }
         if let Some(file) = &self.csv {
-            results.push(write_report(file, report.to_csv()));
+            results.push(write_report(Export::Csv, file, report.to_csv()));
         }
         if let Some(file) = &self.html {
             results.push(write_html(file, outcome, settings));
@@ -319,7 +326,7 @@ fn write_junit(
         ResultDocument::Grade(grade) => render::grade_to_junit(grade)?,
         _ => render::report_to_junit(report)?,
     };
-    write_report(file, xml)
+    write_report(Export::Junit, file, xml)
 }
 
 /// Writes a copy of the HTML report, whose links lead to the result directory.
@@ -329,7 +336,7 @@ fn write_html(
     settings: &Settings,
 ) -> Result<(), FatalError> {
     let page = report_page(outcome, &link_base(file, &outcome.dir), settings)?;
-    write_report(file, page.render())
+    write_report(Export::Html, file, page.render())
 }
 
 /// Writes a Gradescope file to `path`. For a class, `path` is a directory with one file for each
@@ -338,7 +345,7 @@ fn write_gradescope(path: &Path, outcome: &CommandOutcome) -> Result<(), FatalEr
     let class = match &outcome.document {
         ResultDocument::Class(class) => class,
         ResultDocument::Grade(grade) => {
-            return write_report(path, render::grade_to_gradescope(grade));
+            return write_report(Export::Gradescope, path, render::grade_to_gradescope(grade));
         }
         _ => unreachable!("the flag is refused for a result without a score"),
     };
@@ -353,7 +360,11 @@ fn write_gradescope(path: &Path, outcome: &CommandOutcome) -> Result<(), FatalEr
 
     for submission in &class.submissions {
         let file = path.join(format!("{}.json", submission.dir_name()));
-        write_report(&file, render::grade_to_gradescope(&submission.grade))?;
+        write_report(
+            Export::Gradescope,
+            &file,
+            render::grade_to_gradescope(&submission.grade),
+        )?;
     }
     Ok(())
 }

@@ -10,7 +10,6 @@ use std::path::Path;
 use results::Exit;
 use results::document::{CheckDocument, GradeDocument, VerdictDocument};
 use results::render::{self, Style};
-use results::run_dir::write_atomically;
 
 use super::FatalError;
 use super::flags::format::Format;
@@ -159,18 +158,6 @@ fn detect_width() -> usize {
         DEFAULT_WIDTH
     };
     width.clamp(MIN_WIDTH, MAX_WIDTH)
-}
-
-/// Writes a report file, atomically if possible. Falls back to a direct write for symlinks and
-/// special files, or if the atomic write fails.
-pub(crate) fn write_file(file: &Path, text: impl AsRef<[u8]>) -> Result<(), FatalError> {
-    let is_special = file
-        .symlink_metadata()
-        .is_ok_and(|metadata| !metadata.is_file());
-    if !is_special && write_atomically(file, text.as_ref()).is_ok() {
-        return Ok(());
-    }
-    std::fs::write(file, text).map_err(|error| cannot_create(file, &error))
 }
 
 /// Returns the error for a file or directory that cannot be written.

@@ -7,16 +7,16 @@ use checker::report::Verdict;
 use results::Exit;
 use results::document::{ClassDocument, GradeDocument, ItemResult, Submission};
 use results::outcome::{
-    CLASS_FILE, CommandOutcome, ResultDocument, submission_dir, write_class_file,
+    CLASS_FILE, CommandOutcome, ResultDocument, SUBMISSIONS_DIR, submission_dir, write_class_file,
 };
-use results::run_dir::{DirLock, link_tree, remove_tree};
+use results::run_dir::{DirLock, OwnFiles, ResultKind, remove_result, resolve_subdir};
+use results::writing::Inputs;
 use sandbox::lookup;
 use workloads::random::Seed;
 
-use super::check_results_dir;
 use crate::error::FatalError;
 use crate::program::sandbox_policy::file_modes;
-use crate::run::store::result_dir;
+use crate::run::store::{claim_dir, result_dir};
 use crate::workers::Reporter;
 
 /// The results of one shard, or of an earlier merge.
@@ -61,19 +61,20 @@ pub(crate) fn merge(
         .sort_by(|left, right| left.name.cmp(&right.name));
 
     let dir = result_dir(out, &format!("class-{}", class.suite), Seed(0))?;
-    let lock = DirLock::acquire(&dir)?;
-    check_results_dir(&dir)?;
+    let lock = claim_dir(&dir, ResultKind::Class)?;
+    resolve_subdir(&dir, SUBMISSIONS_DIR)?;
     for (shard_dir, _) in chosen.values() {
         file_modes::close_like(shard_dir, &dir)?;
     }
     write_class_file(&dir, &class)?;
+    Inputs::read(&shards[0].dir)?.write(&dir)?;
     for (shard_dir, submission) in chosen.into_values() {
         let target = submission_dir(&dir, submission);
         if shard_dir.canonicalize()? == dir.canonicalize()? {
             continue;
         }
         let source = submission_dir(shard_dir, submission);
-        if let Err(error) = remove_tree(&target).and_then(|()| link_tree(&source, &target)) {
+        if let Err(error) = link_grade(&source, &target) {
             let name = &submission.name;
             reporter.info(&format!(
                 "The score of {name} was merged, but not all files: {error}"
@@ -81,6 +82,12 @@ pub(crate) fn merge(
         }
     }
     Ok((CommandOutcome::open(&dir)?, lock))
+}
+
+/// Replaces the results of a submission in `target` with those in `source`.
+fn link_grade(source: &Path, target: &Path) -> std::io::Result<()> {
+    remove_result(target)?;
+    OwnFiles::of_result(source)?.link_into(target)
 }
 
 fn read_shard(path: &Path) -> Result<ShardResult, FatalError> {

@@ -1,46 +1,52 @@
 //! Grades a directory of submissions in parallel, for `grade --all`.
 //!
-//! A submission is finished once its `grade.json` exists. That file is written atomically and holds
-//! a hash of all inputs, so the same command resumes after a kill and skips unchanged submissions.
+//! A submission is finished once its `grade.json` exists. Its inputs are stored next to that, so
+//! the same command resumes after a kill and skips unchanged submissions.
 
 mod dry_run;
 mod merge;
 mod request;
+mod resume;
 mod retention;
 mod roster;
 mod submission;
 
-use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::time::Duration;
 
-use checker::Verdict;
-use checker::formatting::pluralize;
+use checker::formatting::{format_truncated_list, pluralize};
 use results::Exit;
 use results::document::{ClassDocument, GradeDocument, Submission};
 use results::outcome::{
-    CLASS_FILE, EXPORT_DIR, GRADE_FILE, SUBMISSIONS_DIR, read_class_file, read_saved_grade,
-    submission_dir, write_class_file, write_grade_file,
+    EXPORT_DIR, SUBMISSIONS_DIR, read_class_file, submission_dir, write_class_file,
+    write_grade_file,
 };
-use results::run_dir::{DirLock, remove_tree, resolve_subdir};
-use sandbox::lookup;
+use results::quote::escape_control;
+use results::run_dir::{DirLock, ResultKind, remove_tree, resolve_subdir};
+use results::writing::{Inputs, Regrade, keep_previous};
 use serde_json::json;
 
 use super::layout::SubmissionLayout;
+use super::regrade::{ItemSelection, check_suite, usable};
 use super::worker::{GradeListener, GradeTask, grade_all, suite_access};
-use super::{GradeRequest, SuiteSource, placeholder_grade};
+use super::{GradeRequest, SuiteSource};
 use crate::error::FatalError;
+use crate::program::fingerprint::installed::InstalledFiles;
 use crate::program::sandbox_policy::Trust;
 use crate::program::{Program, Settings};
-use crate::run::store::{result_dir, stored_results};
+use crate::run::environment::current_exe_hash;
+use crate::run::report::missing_pages;
+use crate::run::store::{claim_dir, result_dir, stored_results};
 use crate::workers::{EventLog, Executor, ProgressLine, Reporter};
 pub(crate) use dry_run::SubmissionPlan;
 pub(crate) use merge::merge;
 pub(crate) use request::ClassRequest;
+use resume::{Decision, Resume, SavedGrade};
 use roster::RosterEntry;
 pub(crate) use submission::ClassSubmission;
 
-/// The state of grading. `roster`, `inputs_hashes` and `class.submissions` have the same order.
+/// The state of grading. `roster` and `class.submissions` have the same order.
 pub(crate) struct ClassGrader<'a, S> {
     request: &'a ClassRequest<S>,
     /// The directory of the results.
@@ -54,9 +60,18 @@ pub(crate) struct ClassGrader<'a, S> {
     /// The request for a placeholder in place of a submission.
     template: GradeRequest,
     roster: Vec<RosterEntry>,
-    inputs_hashes: Vec<String>,
-    /// The indices of the submissions that have no valid grade yet.
-    pending: Vec<usize>,
+    /// The submissions that have no valid grade yet.
+    pending: Vec<Pending>,
+    installed: InstalledFiles,
+}
+
+/// A submission that is about to be graded.
+struct Pending {
+    /// Its position in the roster.
+    index: usize,
+    /// The fingerprint of its inputs that are known in advance.
+    hash: String,
+    inputs: Inputs,
 }
 
 impl<'a, S: SuiteSource> ClassGrader<'a, S> {
@@ -70,7 +85,8 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
         let (layout, template) = request.validate(settings)?;
         let location = request.location()?;
         let suite = &request.suite.name;
-        let settings_hash = request.settings_hash(&template, &location, settings);
+        let whole = request.whole_template(&template, settings)?;
+        let settings_hash = request.settings_hash(&whole, &location, settings);
 
         let has_same_settings = |dir: &PathBuf| {
             read_class_file(dir)
@@ -82,10 +98,16 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
             .or_else(|| stored_results().find(has_same_settings));
         let dir = result_dir(out, &format!("class-{suite}"), request.target.seed)?;
 
-        let lock = DirLock::acquire(&dir)?;
+        let lock = claim_dir(&dir, ResultKind::Class)?;
+        resolve_subdir(&dir, SUBMISSIONS_DIR)?;
+        let earlier = usable(read_class_file(&dir).map(Some), reporter)?;
+        let earlier_ids = earlier.iter().flat_map(ClassDocument::item_ids);
+        let items = ItemSelection::new(&request.suite, &whole.suite, earlier_ids);
+
         let roster = request.load_roster(&dir, &layout)?;
-        let shared_hash = request.shared_inputs_hash(&template, settings);
-        let plan_hash = ClassRequest::<S>::plan_hash(&roster, &shared_hash, settings);
+        let shared_hash = request.shared_inputs_hash(&whole, settings);
+        let plan_hash =
+            ClassRequest::<S>::plan_hash(&roster, &items.all_ids(), &shared_hash, settings);
         let mut grader = Self {
             _lock: lock,
             roster: roster.entries,
@@ -102,7 +124,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
                 submissions: Vec::new(),
                 ignored: roster.ignored,
             },
-            inputs_hashes: Vec::new(),
+            installed: InstalledFiles::new(settings),
             pending: Vec::new(),
             request,
             dir,
@@ -110,74 +132,141 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
             layout,
             template,
         };
-        check_results_dir(&grader.dir)?;
-        grader.check_shard()?;
-        grader.pending = grader.restore(&shared_hash, reporter, settings)?;
+        if let Some(earlier) = &earlier {
+            grader.check_earlier(earlier, reporter)?;
+        }
+        grader.restore(&items, shared_hash, reporter, settings)?;
         Ok(grader)
     }
 
-    /// Refuses to replace the results of another shard.
-    fn check_shard(&self) -> Result<(), FatalError> {
-        if let Ok(earlier) = read_class_file(&self.dir)
-            && earlier.plan_hash == self.class.plan_hash
-            && earlier
-                .submissions
-                .iter()
-                .any(|submission| self.class.other_shards.contains(&submission.name))
-        {
-            let message = format!(
-                "{} already contains another shard. Choose another --out.",
-                self.dir.display()
-            );
+    /// Refuses to replace the results of another suite or shard. Names the submissions that the
+    /// class no longer has.
+    fn check_earlier(
+        &self,
+        earlier: &ClassDocument,
+        reporter: &dyn Reporter,
+    ) -> Result<(), FatalError> {
+        const MAX_NAMED_SUBMISSIONS: usize = 5;
+
+        let dir = self.dir.display();
+        check_suite(&self.dir, &earlier.suite, &self.request.suite)?;
+        let mut names = BTreeSet::from_iter(earlier.submissions.iter().map(|known| &known.name));
+        let has_other_shard = self
+            .class
+            .other_shards
+            .iter()
+            .any(|name| names.contains(name));
+        if has_other_shard && earlier.plan_hash == self.class.plan_hash {
+            let message = format!("{dir} already contains another shard. Choose another --out.");
             return Err(FatalError::new(Exit::CannotCreate, message));
+        }
+
+        for entry in &self.roster {
+            names.remove(&entry.name);
+        }
+        if !names.is_empty() {
+            let names = names
+                .into_iter()
+                .map(|name| escape_control(name).into_owned());
+            let list = format_truncated_list(names, MAX_NAMED_SUBMISSIONS);
+            reporter.info(&format!(
+                "No longer in the class: {list}. Their results stay in {dir}/{SUBMISSIONS_DIR}."
+            ));
         }
         Ok(())
     }
 
-    /// Loads the grades that are still valid, and returns the indices of the other submissions.
-    fn restore(
+    /// Lists the submissions as unfinished, and returns their saved grades. Keeps those of another
+    /// version available.
+    fn read_grades(
         &mut self,
-        shared_hash: &str,
+        items: &ItemSelection,
+        version: &str,
         reporter: &dyn Reporter,
-        settings: &Settings,
-    ) -> Result<Vec<usize>, FatalError> {
-        let suite = &self.request.suite;
-
-        let mut pending = Vec::new();
-        for (index, entry) in self.roster.iter().enumerate() {
-            let inputs_hash = self.request.inputs_hash(entry, shared_hash, settings);
-            let mut submission = Submission {
+    ) -> Result<Vec<Option<SavedGrade>>, FatalError> {
+        let mut grades = Vec::new();
+        for entry in &self.roster {
+            let submission = Submission {
                 name: entry.name.clone(),
                 merged: entry.merged.clone(),
-                grade: placeholder_grade(suite, Verdict::Unknown, "not-run", "not finished"),
+                grade: items.pending_grade(None),
             };
-
-            match read_saved_grade(&self.dir, &submission) {
-                Ok(Some(saved))
-                    if saved.inputs_hash == inputs_hash && !saved.is_worth_retrying() =>
-                {
-                    submission.grade = saved;
-                }
-                _ => {
-                    // If this fails, so does the worker, which reports it for this submission.
-                    let _ = remove_tree(&submission_dir(&self.dir, &submission).join(GRADE_FILE));
-                    pending.push(index);
-                }
-            }
-            self.inputs_hashes.push(inputs_hash);
+            grades.push(SavedGrade::read(&self.dir, &submission, reporter)?);
             self.class.submissions.push(submission);
         }
-        write_class_file(&self.dir, &self.class)?;
 
-        if pending.len() < self.roster.len() {
-            let kept = pluralize(self.roster.len() - pending.len(), "grade");
+        if grades.iter().any(Option::is_some) && Inputs::read(&self.dir)?.splitbrain != version {
+            let previous = keep_previous(&self.dir)?;
+            reporter.info(&format!(
+                "The earlier grades are from another version of Splitbrain. They stay in {}.",
+                previous.display()
+            ));
+        }
+        Ok(grades)
+    }
+
+    /// Takes over the grades that are still valid, and sets the others aside.
+    fn restore(
+        &mut self,
+        items: &ItemSelection,
+        shared_hash: String,
+        reporter: &dyn Reporter,
+        settings: &Settings,
+    ) -> Result<(), FatalError> {
+        let shared = Inputs {
+            splitbrain: current_exe_hash(settings),
+            shared: shared_hash,
+            ..Inputs::default()
+        };
+        let saved_grades = self.read_grades(items, &shared.splitbrain, reporter)?;
+
+        let mut resume = Resume::new(items, shared, &mut self.installed);
+        let mut replaced = Vec::new();
+        for (index, saved) in saved_grades.into_iter().enumerate() {
+            let entry = &self.roster[index];
+            let submission = &mut self.class.submissions[index];
+            let hash = self
+                .request
+                .inputs_hash(entry, &resume.shared.shared, settings);
+            let decision = resume.decide(&entry.name, &hash, saved.as_ref());
+            let earlier = saved.map(|saved| saved.grade);
+            match decision {
+                Decision::Keep => {
+                    submission.grade = earlier.expect("only a saved grade is kept");
+                    if let Err(error) =
+                        missing_pages::save_for_submission(&self.dir, submission, settings)
+                    {
+                        reporter.info(&format!("Cannot write the HTML report: {error}"));
+                    }
+                }
+                Decision::Grade(inputs) => {
+                    submission.grade = items.pending_grade(earlier.as_ref());
+                    replaced.push((submission_dir(&self.dir, submission), earlier));
+                    self.pending.push(Pending {
+                        index,
+                        hash,
+                        inputs,
+                    });
+                }
+            }
+        }
+
+        write_class_file(&self.dir, &self.class)?;
+        resume.shared.write(&self.dir)?;
+        for (dir, earlier) in replaced {
+            items.begin(&dir, earlier.as_ref())?;
+        }
+
+        let remaining = self.pending.len();
+        if remaining < self.roster.len() {
+            let kept = pluralize(self.roster.len() - remaining, "grade");
             let dir = self.dir.display();
-            let remaining = pending.len();
             reporter.info(&format!(
                 "Resuming {dir}: {kept} unchanged, {remaining} to do."
             ));
         }
-        Ok(pending)
+        resume.report(reporter);
+        Ok(())
     }
 
     /// Grades the submissions that have no valid grade. `log` receives a `submission` event for
@@ -194,7 +283,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
         let tasks = self
             .pending
             .iter()
-            .map(|index| self.task(*index, &executor.settings))
+            .map(|pending| self.task(pending.index, &executor.settings))
             .collect();
         let suite = &self.request.suite;
         let mut writer = GradeWriter {
@@ -218,7 +307,8 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
         own_grants.retain(|grant| !common_grants.contains(grant));
 
         entry.args.extend_from_slice(&self.request.args);
-        let dir = submission_dir(&self.dir, &self.class.submissions[index]);
+        let submission = &self.class.submissions[index];
+        let dir = submission_dir(&self.dir, submission);
 
         let mut access = suite_access(&self.template, &entry.options, &entry.args, settings);
         let own_files = own_grants.iter().map(|grant| grant.path().to_owned());
@@ -241,6 +331,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
                 layout: self.layout.clone(),
             },
             dir,
+            all_items: submission.grade.items.clone(),
             trust: Trust::Submission,
             is_watched: false,
             steps: BTreeMap::new(),
@@ -248,23 +339,6 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
             access,
         }
     }
-}
-
-/// Refuses to write into anything but the results of `grade --all`.
-fn check_results_dir(dir: &Path) -> Result<(), FatalError> {
-    resolve_subdir(dir, SUBMISSIONS_DIR)?;
-    let has_submissions = dir
-        .join(SUBMISSIONS_DIR)
-        .read_dir()
-        .is_ok_and(|mut entries| entries.next().is_some());
-    if has_submissions && !lookup::exists(dir.join(CLASS_FILE)) {
-        let error = format!(
-            "{} already contains an unrelated `{SUBMISSIONS_DIR}` directory. Choose another --out.",
-            dir.display()
-        );
-        return Err(FatalError::new(Exit::CannotCreate, error));
-    }
-    Ok(())
 }
 
 /// Saves each grade as soon as it is final.
@@ -275,21 +349,31 @@ struct GradeWriter<'a, 'b, S> {
 }
 
 impl<S> GradeListener for GradeWriter<'_, '_, S> {
+    fn on_installed_files(&mut self, task_index: usize, paths: Vec<String>) {
+        let recorded = &mut self.grader.pending[task_index].inputs.installed;
+        self.grader.installed.record(recorded, paths);
+    }
+
     fn on_grade(&mut self, task_index: usize, grade: GradeDocument) -> Result<(), FatalError> {
         if grade.interrupted {
             return Ok(());
         }
         let grader = &mut *self.grader;
-        let index = grader.pending[task_index];
-        let submission = &mut grader.class.submissions[index];
+        let pending = &grader.pending[task_index];
+        let submission = &mut grader.class.submissions[pending.index];
         let dir = submission_dir(&grader.dir, submission);
         submission.grade = GradeDocument {
-            inputs_hash: grader.inputs_hashes[index].clone(),
+            inputs_hash: pending.hash.clone(),
             ..grade
         };
 
         let Submission { name, grade, .. } = submission;
-        if let Err(error) = write_grade_file(&dir, grade) {
+        let saved = pending
+            .inputs
+            .write(&dir)
+            .and_then(|()| write_grade_file(&dir, grade))
+            .and_then(|()| Regrade(&dir).commit());
+        if let Err(error) = saved {
             self.progress
                 .println(&format!("The grade of {name} was not saved: {error}"));
         }

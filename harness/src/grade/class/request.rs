@@ -67,6 +67,21 @@ impl<S: SuiteSource> ClassRequest<S> {
         Ok((layout, template))
     }
 
+    /// Returns the request for a placeholder with all items of the suite, given that for the
+    /// selected ones. Fingerprints use it, so that they do not depend on `--item`.
+    pub(super) fn whole_template(
+        &self,
+        template: &GradeRequest,
+        settings: &Settings,
+    ) -> Result<GradeRequest, FatalError> {
+        let Some(source) = self.source.without_selection() else {
+            return Ok(template.clone());
+        };
+        let suite = source.load(settings)?;
+        let (_, whole) = SubmissionLayout::new(&source, &suite, &self.target, settings)?;
+        Ok(whole)
+    }
+
     /// Returns the canonical path of the submissions.
     pub(super) fn location(&self) -> Result<PathBuf, FatalError> {
         self.submissions.canonicalize().map_err(|error| {
@@ -188,12 +203,17 @@ impl<S: SuiteSource> ClassRequest<S> {
     }
 
     /// Returns the fingerprint on which all shards of a class agree.
-    pub(super) fn plan_hash(roster: &Roster, shared_hash: &str, settings: &Settings) -> String {
+    pub(super) fn plan_hash(
+        roster: &Roster,
+        item_ids: &[String],
+        shared_hash: &str,
+        settings: &Settings,
+    ) -> String {
         let mut entries: Vec<_> = roster.entries.iter().chain(&roster.other_shards).collect();
         entries.sort_by_key(|entry| &entry.name);
 
         let mut fingerprint = Fingerprint::portable(settings);
-        fingerprint.add_value(&shared_hash);
+        fingerprint.add_value(&(shared_hash, item_ids));
         for entry in entries {
             fingerprint.add_value(&(&entry.name, &entry.options, &entry.args));
         }

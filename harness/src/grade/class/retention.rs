@@ -4,14 +4,14 @@
 //! recordings go first, starting with those of the runs that passed.
 
 use std::cmp::Reverse;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use checker::report::Verdict;
 use results::document::{GradeDocument, ItemResult};
 use results::outcome::STAFF_REPORT_FILE;
 use results::run_dir::{
-    HISTORY_FILE, JOURNAL_FILE, NODES_DIR, PROGRAMS_DIR, REPORT_FILE, disk_usage, remove_and_list,
-    trim_to_size,
+    HISTORY_FILE, JOURNAL_FILE, NODES_DIR, OwnFiles, PROGRAMS_DIR, REPORT_FILE, disk_usage,
+    remove_and_list, trim_to_size,
 };
 
 use crate::prepare::kept_copy;
@@ -49,8 +49,15 @@ pub(super) fn finish(dir: &Path, grade: &GradeDocument, settings: &Settings) {
     let _ = save_staff_page(dir, grade);
 }
 
-/// Reduces `dir` to `max_bytes`. The entries in `keep` are neither counted nor deleted.
-fn shrink(dir: &Path, items: &[ItemResult], keep: &[&str], max_bytes: u64) {
+/// Reduces the files of `items` and of their grade in `dir` to `max_bytes`. The `pages` and the
+/// files of the user are neither counted nor deleted.
+fn shrink(dir: &Path, items: &[ItemResult], pages: &[&str], max_bytes: u64) {
+    let ids = Vec::from_iter(items.iter().map(|item| item.id.clone()));
+    let Ok(mut keep) = OwnFiles::of_items(dir, &ids).map(|own| own.others) else {
+        return;
+    };
+    keep.extend(pages.iter().map(|name| dir.join(name)));
+
     let mut runs: Vec<_> = items
         .iter()
         .flat_map(ItemResult::leaves)
@@ -65,8 +72,9 @@ fn shrink(dir: &Path, items: &[ItemResult], keep: &[&str], max_bytes: u64) {
         )
     });
 
-    let mut total_bytes = disk_usage(dir).saturating_sub(size_of_entries(dir, keep));
-    let mut excess = Vec::new();
+    let kept_bytes = keep.iter().map(|path| disk_usage(path)).sum();
+    let mut total_bytes = disk_usage(dir).saturating_sub(kept_bytes);
+    let mut excess: Vec<PathBuf> = Vec::new();
     for names in [&RECORDING[..], &[REPORT_FILE]] {
         for run in &runs {
             if total_bytes > max_bytes {
@@ -77,8 +85,9 @@ fn shrink(dir: &Path, items: &[ItemResult], keep: &[&str], max_bytes: u64) {
         }
     }
 
+    excess.retain(|path| !keep.iter().any(|kept| kept.starts_with(path)));
     remove_and_list(dir, excess);
-    trim_to_size(dir, keep, max_bytes);
+    trim_to_size(dir, &keep, max_bytes);
 }
 
 fn size_of_entries(dir: &Path, names: &[&str]) -> u64 {

@@ -1,10 +1,10 @@
 //! Grades one submission of a class, inside a worker process.
 
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use results::document::{GradeDocument, ItemResult};
-use results::run_dir::remove_tree;
+use results::run_dir::OwnFiles;
 use serde::{Deserialize, Serialize};
 use workloads::suite::Suite;
 
@@ -27,19 +27,8 @@ pub(crate) struct ClassSubmission {
 impl Subject for ClassSubmission {
     const KIND: &'static str = "submission";
 
-    fn clear(&self, dir: &Path, kept_steps: &[&PathBuf]) -> io::Result<()> {
-        if kept_steps.is_empty() {
-            remove_tree(dir)?;
-            return std::fs::create_dir(dir);
-        }
-
-        for entry in dir.read_dir()? {
-            let path = entry?.path();
-            if !kept_steps.iter().any(|step| step.starts_with(&path)) {
-                remove_tree(&path)?;
-            }
-        }
-        Ok(())
+    fn clear(&self, dir: &Path, ids: &[String]) -> io::Result<()> {
+        OwnFiles::of_items(dir, ids)?.remove()
     }
 
     async fn prepare<S: SuiteSource>(

@@ -60,8 +60,9 @@ pub(crate) trait Subject: Clone + Serialize + DeserializeOwned {
     /// The name by which a worker recognizes the type of its task.
     const KIND: &'static str;
 
-    /// Removes the files of an earlier attempt, except those of `kept_steps`. Runs in the parent.
-    fn clear(&self, _dir: &Path, _kept_steps: &[&PathBuf]) -> io::Result<()> {
+    /// Removes what an earlier attempt has written for the items with these IDs. Runs in the
+    /// parent.
+    fn clear(&self, _dir: &Path, _ids: &[String]) -> io::Result<()> {
         Ok(())
     }
 
@@ -101,6 +102,8 @@ pub(crate) struct GradeTask<S, P> {
     pub(crate) subject: P,
     /// The directory of the results.
     pub(crate) dir: PathBuf,
+    /// All items of the grade, if some come from an earlier one.
+    pub(crate) all_items: Vec<ItemResult>,
     /// A submission sees neither the reference nodes nor the files of the suite.
     pub(crate) trust: Trust,
     /// Whether the parent shows the progress within runs.
@@ -162,7 +165,7 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
         // The path is left out, because a program may have named a file after a hidden test.
         let message = "a file could not be accessed, for lack of memory, disk space or descriptors";
         let error = PrepareError::new(PrepareErrorKind::MachineFailed, message);
-        Ok(unprepared_grade(&suite, &error))
+        Ok(unprepared_grade(&suite, &error).with_other_items(&self.all_items))
     }
 
     /// Finds and builds the programs. The outer error is a signal.
@@ -223,10 +226,11 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
     fn finish(
         &self,
         suite: &Suite,
-        mut grade: GradeDocument,
+        grade: GradeDocument,
         prepared: Option<Prepared>,
         settings: &Settings,
     ) -> GradeDocument {
+        let mut grade = grade.with_other_items(&self.all_items);
         grade.rules = suite.notes.clone().unwrap_or_default();
         grade.student_args = P::student_args(self);
         self.subject.finish(&self.dir, grade, prepared, settings)

@@ -15,12 +15,13 @@ use checker::Verdict;
 use nix::libc::SIGKILL;
 use results::document::{GradeDocument, ItemCause, ItemResult};
 use results::quote::escape_and_truncate_end;
-use results::run_dir::remove_tree;
+use results::run_dir::remove_result;
 use workloads::suite::Suite;
 
 use super::isolation::isolate_submissions;
 use super::{GradeNotice, GradeTask, Subject};
 use crate::error::FatalError;
+use crate::grade::regrade::item_ids;
 use crate::grade::{StepOutcome, SuiteSource};
 use crate::prepare::build::GoCaches;
 use crate::program::Settings;
@@ -32,6 +33,9 @@ use crate::workers::{Batch, Executor, MAX_SUMMARY_CHARS, TaskResult, WorkerError
 pub(crate) trait GradeListener {
     /// Receives a notice. If an item is tried again, its notices repeat.
     fn on_notice(&mut self, _notice: GradeNotice) {}
+
+    /// Receives the paths of installed files that the programs have opened.
+    fn on_installed_files(&mut self, _index: usize, _paths: Vec<String>) {}
 
     /// Receives the final grade, or a partial one after a signal.
     fn on_grade(&mut self, index: usize, grade: GradeDocument) -> Result<(), FatalError>;
@@ -119,8 +123,9 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
             let start_time = self.start_times[index].get_or_insert_with(Instant::now);
             let task = &mut self.tasks[index];
             task.spent = start_time.elapsed();
-            let kept_steps: Vec<&PathBuf> = task.steps.keys().collect();
-            match task.subject.clear(&task.dir, &kept_steps) {
+            let mut unsettled_ids = item_ids(self.suite);
+            unsettled_ids.retain(|id| !task.has_settled_step(id));
+            match task.subject.clear(&task.dir, &unsettled_ids) {
                 Ok(()) => return Ok(Some((index, task.clone()))),
                 Err(error) => self.on_finish(index, Err(error.into()))?,
             }
@@ -145,6 +150,10 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
         }
     }
 
+    fn on_installed_files(&mut self, &index: &usize, paths: Vec<String>) {
+        self.listener.on_installed_files(index, paths);
+    }
+
     fn on_low_disk(&mut self, &index: &usize) {
         self.has_lacked_space[index] = true;
     }
@@ -159,7 +168,7 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
             (Ok(grade), _) => grade,
             (Err(error), Some(step)) => {
                 // The files are incomplete, and may be what has reached the limit.
-                let _ = remove_tree(&step);
+                let _ = remove_result(&step);
                 self.tasks[index].steps.insert(step, aborted_by(&error));
                 self.pending.push_front(index);
                 return Ok(());
@@ -178,8 +187,11 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
             }
         };
 
-        self.has_machine_failed |= grade.items.iter().any(ItemResult::is_worth_retrying);
-        let is_doubtful = grade.items.iter().any(|item| self.is_doubtful(index, item));
+        // The grade may also have items of an earlier one, which no attempt changes.
+        let ids = item_ids(self.suite);
+        let mut items = grade.items.iter().filter(|item| ids.contains(&item.id));
+        self.has_machine_failed |= items.clone().any(ItemResult::is_worth_retrying);
+        let is_doubtful = items.any(|item| self.is_doubtful(index, item));
         if is_doubtful && !grade.interrupted && !self.is_retrying {
             self.retry_later(index);
             return Ok(());
@@ -216,6 +228,12 @@ impl<S, P> GradeQueue<'_, S, P> {
 }
 
 impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
+    /// Returns whether an earlier attempt has settled the item with this ID, or a part of it.
+    fn has_settled_step(&self, id: &str) -> bool {
+        let dir = self.dir.join(id);
+        self.steps.keys().any(|step| step.starts_with(&dir))
+    }
+
     /// Returns the grade for a worker that has died outside of any step.
     fn grade_without_worker(
         &self,
@@ -229,7 +247,7 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
         });
         let grade = GradeDocument::new(&suite.name, &suite.title, &[], items.collect());
         // The files may have killed the worker, so this process must not read them for a report.
-        let _ = self.subject.clear(&self.dir, &[]);
+        let _ = self.subject.clear(&self.dir, &item_ids(suite));
         self.finish(suite, grade, None, settings)
     }
 }

@@ -25,6 +25,8 @@ const OPEN_COST_BYTES: u64 = 4 << 10;
 const MAX_READ_BYTES: u64 = 64 << 30;
 /// The same for a submission and its toolchains.
 const MAX_UNTRUSTED_BYTES: u64 = 2 << 30;
+/// The length of a short hash, in hexadecimal digits.
+pub(super) const FINGERPRINT_DIGITS: usize = 12;
 
 static BINARY_HASH: OnceLock<Hash> = OnceLock::new();
 
@@ -99,6 +101,30 @@ pub(crate) fn hash_file(
     let hash = index.hash(path, &metadata)?;
     index.save();
     Ok(hash)
+}
+
+/// Returns a short hash of a regular file, which is empty if the file cannot be read.
+pub(crate) fn short_hash(
+    path: &Path,
+    budget: &mut ReadBudget,
+    settings: &Settings,
+) -> Option<String> {
+    match hash_file(path, budget, settings) {
+        Ok(hash) => Some(hash.to_hex()[..FINGERPRINT_DIGITS].to_owned()),
+        Err(_) => path.is_file().then(String::new),
+    }
+}
+
+/// Returns the source of Python's bytecode, or else `path`. The bytecode has the time at which its
+/// package was installed.
+pub(crate) fn bytecode_source(path: PathBuf) -> PathBuf {
+    if let Some(dir) = path.parent()
+        && dir.ends_with("__pycache__")
+        && let Some(module) = path.file_prefix()
+    {
+        return dir.with_file_name(module).with_extension("py");
+    }
+    path
 }
 
 /// Returns the hash of the Splitbrain binary.

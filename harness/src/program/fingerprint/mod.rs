@@ -3,10 +3,12 @@
 //!
 //! - `contents`: hashes files, and remembers the hashes until a file changes.
 //! - `tree`: adds the files of a directory.
+//! - `installed`: the libraries and interpreters that programs turn out to read.
 //! - `outputs`: recognizes the files that Splitbrain has written, which are not inputs.
 //! - `programs`: finds the files and variables that a program depends on.
 
 mod contents;
+pub(crate) mod installed;
 mod outputs;
 mod programs;
 #[cfg(test)]
@@ -25,8 +27,10 @@ use std::path::{Path, PathBuf};
 use sandbox::lookup;
 
 use crate::program::Settings;
-pub(crate) use contents::{FileVersion, ReadBudget, binary_hash, hash_file};
-pub(crate) use outputs::record_output;
+pub(crate) use contents::{
+    FileVersion, ReadBudget, binary_hash, bytecode_source, hash_file, short_hash,
+};
+pub(crate) use outputs::{is_recorded_output, record_output};
 pub(crate) use programs::shell_words;
 pub(crate) use tree::Selection;
 

@@ -69,20 +69,27 @@ pub(crate) fn record_output(path: &Path) {
 
 /// Returns the files that have been passed to [`record_output`].
 pub(super) fn recorded_outputs(settings: &Settings) -> BTreeSet<FileId> {
-    let mut outputs = OWN_OUTPUTS
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner)
-        .clone();
-    if settings.worker.is_none()
-        && let Ok(dir) = user_cache(OUTPUTS_CACHE)
-    {
+    match settings.worker {
+        Some(_) => own_outputs(),
+        None => all_outputs(),
+    }
+}
+
+fn own_outputs() -> BTreeSet<FileId> {
+    let outputs = OWN_OUTPUTS.lock().unwrap_or_else(PoisonError::into_inner);
+    outputs.clone()
+}
+
+fn all_outputs() -> BTreeSet<FileId> {
+    let mut outputs = own_outputs();
+    if let Ok(dir) = user_cache(OUTPUTS_CACHE) {
         outputs.extend(dir_entries(&dir).filter_map(|entry| FileId::parse(&entry.file_name())));
     }
     outputs
 }
 
-/// Returns whether `name` is that of a file that is being written atomically.
-pub(super) fn is_temporary(name: &OsStr) -> bool {
-    let suffix = name.as_encoded_bytes().strip_prefix(b".tmp");
-    suffix.is_some_and(|suffix| suffix.len() == 6 && suffix.iter().all(u8::is_ascii_alphanumeric))
+/// Returns whether `path` has been passed to [`record_output`].
+pub(crate) fn is_recorded_output(path: &Path) -> bool {
+    let metadata = lookup::ok(path, path.symlink_metadata());
+    metadata.is_some_and(|metadata| all_outputs().contains(&FileId::new(&metadata)))
 }

@@ -1,7 +1,7 @@
 //! Finds the files and variables that a program depends on.
 //!
 //! Any file that the sandbox lets a program read in its own directories counts. Of the installed
-//! software, only the executables count.
+//! software, only the executables are known in advance. See `installed` for the rest.
 
 use std::io;
 use std::path::Path;

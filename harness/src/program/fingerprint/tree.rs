@@ -7,9 +7,11 @@ use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
+use results::run_dir::is_temporary;
+
 use super::Fingerprint;
 use super::contents::HashIndex;
-use super::outputs::{FileId, is_temporary, recorded_outputs};
+use super::outputs::{FileId, recorded_outputs};
 use crate::program::files::{FileClass, classify, classify_by_path, classify_listed};
 use crate::program::sandbox_policy::{cache_dir, state_dir};
 

@@ -235,6 +235,13 @@ pub(super) fn runtime_dirs(settings: &Settings) -> impl Iterator<Item = PathBuf>
     dirs.into_iter().filter(|dir| dir.is_absolute())
 }
 
+/// Returns the directories in the user's home that runtimes use once they exist.
+pub(crate) fn home_runtime_dirs() -> impl Iterator<Item = PathBuf> {
+    env::home_dir()
+        .into_iter()
+        .flat_map(|home| HOME_DEFAULTS.map(|(_, base, dir)| home.join(base).join(dir)))
+}
+
 /// Returns the prefix of `pip install --user`.
 pub(super) fn python_user_base(settings: &Settings) -> Option<PathBuf> {
     let base = PathBuf::from(inherited_vars(settings).remove("PYTHONUSERBASE")?);

@@ -36,6 +36,15 @@ pub(super) fn base_view(settings: &Settings) -> &View {
     settings.base_view.get_or_init(|| build_base_view(settings))
 }
 
+/// Returns whether `path` belongs to the software that every program can read. The settings in
+/// `/etc` and the files of the kernel do not, because they differ between equivalent machines.
+pub(crate) fn is_installed_software(path: &Path, settings: &Settings) -> bool {
+    let is_state = ["/dev", "/etc", "/proc", "/sys"]
+        .iter()
+        .any(|dir| path.starts_with(dir));
+    !is_state && base_view(settings).access(path) == Access::Read
+}
+
 fn build_base_view(settings: &Settings) -> View {
     let mut view = View::with_system_defaults();
     let path = env_var("PATH", settings).unwrap_or_default();

@@ -33,13 +33,14 @@ pub(crate) use aliases::{COMMAND_DIRS, command_dir, is_installed, is_system_path
 pub(crate) use disk::{BUILD_DISK_FACTOR, discard_large_dir, exceeded_disk_limit};
 pub(crate) use engine::plan::Trust;
 pub(crate) use env_vars::{
-    current_environment, input_variables, local_mirrors, pass_compiler_variables,
-    passthrough_names, program_environment, recorded_environment,
+    current_environment, home_runtime_dirs, input_variables, local_mirrors,
+    pass_compiler_variables, passthrough_names, program_environment, recorded_environment,
 };
 pub(crate) use factory::SandboxFactory;
 pub(crate) use files::{
-    SUBMISSION_MARKER_EXTENSION, cache_dir, create_cache_dir, is_in_search_path, is_shared,
-    is_within, may_inspect, state_dir, submission_root, user_cache,
+    SUBMISSION_MARKER_EXTENSION, cache_dir, create_cache_dir, is_in_search_path,
+    is_installed_software, is_shared, is_within, may_inspect, state_dir, submission_root,
+    user_cache,
 };
 pub(crate) use grading::is_started_by_grader;
 pub(crate) use isolation::{

@@ -9,7 +9,7 @@ use engine::plan::Plan;
 use nix::unistd::{AccessFlags, access};
 use results::document::TimeMode;
 use results::outcome::CommandOutcome;
-use results::run_dir::{create_unique_dir, outermost_run, remove_tree};
+use results::run_dir::{OwnFiles, create_unique_dir, outermost_run, remove_run};
 use results::{RunDir, VerdictDocument};
 
 use super::retest::describe_failures;
@@ -21,7 +21,7 @@ use crate::program::{Program, Settings, program_argv};
 use crate::rerun::Rerun;
 use crate::run::recorded_run::RecordedRun;
 use crate::run::report::save_html;
-use crate::run::store::{DEFAULT_STORE_DIR, now};
+use crate::run::store::{DEFAULT_STORE_DIR, keep_from_pruning, now};
 use crate::run::{
     Comparison, RunLocation, compare_runs, is_independent_of_events, log_paths, replay_command,
 };
@@ -128,6 +128,7 @@ impl Replayer<'_> {
         dir: &Path,
         label: &str,
     ) -> Result<VerdictDocument, FatalError> {
+        keep_from_pruning(dir);
         let location = match self.out {
             Some(_) => RunLocation::Unabridged(dir.to_owned()),
             None => RunLocation::Exact(dir.to_owned()),
@@ -191,7 +192,7 @@ impl Replayer<'_> {
         if is_kept {
             save_html(&CommandOutcome::from_run(verdict), &self.executor.settings)?;
         } else {
-            remove_tree(verdict.run_dir.as_ref())?;
+            remove_run(verdict.run_dir.as_ref())?;
         }
         Ok(is_kept)
     }
@@ -245,8 +246,12 @@ pub(crate) fn move_run(
     to: &Path,
     settings: &Settings,
 ) -> Result<VerdictDocument, FatalError> {
-    remove_tree(to)?;
-    std::fs::rename(from, to)?;
+    OwnFiles::of_run(to)?.remove()?;
+    // The rename fails if the user has files in `to`, or has made it a link.
+    if std::fs::rename(from, to).is_err() {
+        OwnFiles::of_run(from)?.link_into(to)?;
+        remove_run(from)?;
+    }
     let directory = RunDir::open(to)?;
     let mut verdict = directory.read_verdict()?;
     verdict.replay = replay_command(to, settings);

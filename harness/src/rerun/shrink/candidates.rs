@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 use engine::plan::Plan;
-use results::run_dir::{VERDICT_FILE, remove_tree};
+use results::run_dir::{VERDICT_FILE, remove_result};
 use results::{RunDir, VerdictDocument};
 use sandbox::lookup;
 
@@ -119,7 +119,7 @@ impl OutputDirs {
 impl Drop for OutputDirs {
     fn drop(&mut self) {
         // Ignore errors: the candidate directory may not exist.
-        let _ = remove_tree(&self.candidate);
+        let _ = remove_result(&self.candidate);
         if !lookup::exists(self.best.join(VERDICT_FILE)) {
             let _ = fs::remove_dir(&self.best);
         }

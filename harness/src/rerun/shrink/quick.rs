@@ -9,7 +9,7 @@ use std::time::Instant;
 use checker::report::AnomalyKind;
 use engine::plan::Plan;
 use results::document::{Reduction, with_bounded_texts};
-use results::run_dir::{CANDIDATE_DIR, EventReader, EvidenceQuery, SHRUNK_DIR, remove_tree};
+use results::run_dir::{CANDIDATE_DIR, EventReader, EvidenceQuery, SHRUNK_DIR, remove_result};
 use results::{RunDir, VerdictDocument};
 
 use super::candidates::{CandidateRunner, OutputDirs};
@@ -93,7 +93,7 @@ pub(crate) fn shrink_failure(
         Ok(reduction) => run.reduction = Some(Box::new(reduction)),
         Err(error) => {
             tracing::debug!(%error, "shrinking was abandoned");
-            let _ = remove_tree(&Path::new(&run.run_dir).join(SHRUNK_DIR));
+            let _ = remove_result(&Path::new(&run.run_dir).join(SHRUNK_DIR));
         }
     }
 }

@@ -15,7 +15,9 @@ use workloads::Scenario;
 use crate::driver::RunSpec;
 use crate::prepare::scenario::TESTS_DIR;
 use crate::prepare::{OUTPUT_DIR, compiled_sources};
-use crate::program::fingerprint::{ReadBudget, binary_hash, hash_file, shell_words};
+use crate::program::fingerprint::{
+    ReadBudget, binary_hash, bytecode_source, hash_file, shell_words, short_hash,
+};
 use crate::program::sandbox_policy::may_inspect;
 use crate::program::sandbox_policy::{SandboxFactory, is_installed, submission_root};
 use crate::program::settings::ProjectFact;
@@ -35,8 +37,6 @@ const PACKAGE_DIRS: [&str; 6] = [
 ];
 /// The directories whose files are created by the run or by the kernel.
 const GENERATED_DIRS: [&str; 4] = [NODES_ROOT, HOOKS_ROOT, "/proc", "/sys"];
-/// The length of a fingerprint, in hexadecimal digits.
-const FINGERPRINT_DIGITS: usize = 12;
 
 /// Lists and hashes the executable, its interpreters, and any arguments that name files. Build
 /// output is left out, because it contains the path at which it was built.
@@ -268,26 +268,6 @@ impl FileLocator<'_> {
     }
 }
 
-/// Returns a short hash of a regular file, which is empty if the file cannot be read.
-fn short_hash(path: &Path, budget: &mut ReadBudget, settings: &Settings) -> Option<String> {
-    match hash_file(path, budget, settings) {
-        Ok(hash) => Some(hash.to_hex()[..FINGERPRINT_DIGITS].to_owned()),
-        Err(_) => path.is_file().then(String::new),
-    }
-}
-
-/// Returns the source of Python's bytecode, or else `path`. The bytecode has the time at which its
-/// package was installed.
-fn bytecode_source(path: PathBuf) -> PathBuf {
-    if let Some(dir) = path.parent()
-        && dir.ends_with("__pycache__")
-        && let Some(module) = path.file_prefix()
-    {
-        return dir.with_file_name(module).with_extension("py");
-    }
-    path
-}
-
 fn describe_file(role: FileRole, path: &Path, settings: &Settings) -> ProgramFile {
     let hash = path
         .canonicalize()
@@ -301,7 +281,7 @@ fn describe_file(role: FileRole, path: &Path, settings: &Settings) -> ProgramFil
 }
 
 /// Returns a hash that identifies this build of Splitbrain.
-pub(super) fn current_exe_hash(settings: &Settings) -> String {
+pub(crate) fn current_exe_hash(settings: &Settings) -> String {
     format_hash(binary_hash(settings).ok())
 }
 

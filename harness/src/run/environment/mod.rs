@@ -12,6 +12,7 @@ use results::document::{BuildInfo, EnvironmentDocument};
 
 use crate::program::sandbox_policy::recorded_environment;
 use crate::program::{Program, Settings};
+pub(crate) use files::current_exe_hash;
 pub(super) use files::{add_opened_files, compiled_files};
 
 /// The parts of the environment that depend on how the nodes are run.

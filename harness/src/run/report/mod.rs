@@ -2,6 +2,7 @@
 //! linearizations.
 
 mod linearization;
+pub(crate) mod missing_pages;
 
 use std::path::Path;
 

@@ -15,7 +15,7 @@ use checker::report::AnomalyKind;
 use engine::plan::Plan;
 use engine::{ScriptEnd, Setup};
 use results::document::{StopReason, UncaughtError, conclude};
-use results::run_dir::remove_tree;
+use results::run_dir::remove_result;
 use workloads::checks::worst_self_report;
 use workloads::event::{ExitStatus, Language, StartError};
 use workloads::random::Seed;
@@ -96,7 +96,7 @@ pub async fn run_transcript(
     let plan = plan_for(case)?;
     // The files of an earlier case must not be mistaken for those of this one.
     for id in &plan.layout.ids {
-        remove_tree(&dir.join(id))?;
+        remove_result(&dir.join(id))?;
     }
 
     let spec = spec_for(case, &plan, program, dir, cancellation, settings)?;

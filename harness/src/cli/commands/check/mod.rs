@@ -21,12 +21,13 @@ use results::Exit;
 use results::document::CheckDocument;
 use results::quote::shell_quote;
 use results::run_dir::{PLAN_FILE, VERDICT_FILE};
+use results::writing::Export;
 use serde_json::json;
 
 use crate::cli::FatalError;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::model_name::ModelName;
-use crate::cli::output::{Output, write_file};
+use crate::cli::output::Output;
 use crate::prepare::custom_model::{MODEL_TIMEOUT, start_model};
 use crate::program::Settings;
 use crate::run::recheck;
@@ -158,15 +159,16 @@ fn write_requested_files(
 ) -> Result<(), FatalError> {
     let violations = &outcome.report.violations;
     if let Some(file) = &args.order {
-        write_file(file, format_linearizations(history, &outcome.report))?;
+        let lines = format_linearizations(history, &outcome.report);
+        Export::Order.write(file, lines.as_bytes())?;
     }
     if let Some(file) = &args.dot {
         let graph = to_dot(violations, |op| document::label_op(history, op));
-        write_file(file, graph)?;
+        Export::Dot.write(file, graph.as_bytes())?;
     }
     if let Some(file) = &args.html {
         let page = render_history_html(document, violations, history, outcome.linearizer.as_ref());
-        write_file(file, page)?;
+        Export::Html.write(file, page.as_bytes())?;
     }
     Ok(())
 }
