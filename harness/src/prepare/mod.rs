@@ -62,6 +62,7 @@ use std::path::{Path, PathBuf};
 
 use sandbox::lookup;
 
+use crate::program::cache::guard_build_at;
 use crate::program::fingerprint::Fingerprint;
 use crate::program::sandbox_policy::{is_shared, submission_root};
 use crate::program::{Program, Settings, join_entry, split_entry};
@@ -160,6 +161,14 @@ pub async fn prepare_program(
     let resolved = given.to_absolute(&std::env::current_dir().unwrap_or_default(), settings);
     let path = resolved.bin.as_path();
     let (project, entry) = split_entry(path);
+    // The cache of a worker is guarded by its parent.
+    if settings.worker.is_none() {
+        for used in [project].into_iter().chain(resolved.cluster_dir.as_deref()) {
+            guard_build_at(used).map_err(|error| {
+                PrepareError::new(PrepareErrorKind::MachineFailed, error.to_string())
+            })?;
+        }
+    }
     refuse_outward_link(
         project,
         UntrustedPart::Below(resolved.folder.as_deref()),

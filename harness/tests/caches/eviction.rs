@@ -1,8 +1,16 @@
 //! Tests that the caches stay bounded, and keep what a command is using.
 
-use support::proc::wait_until;
+use std::fs;
+use std::path::PathBuf;
+
+use support::proc::{poll_until, wait_until};
 use support::require;
 use support::test_env::TestEnv;
+
+use crate::grading::submissions::ECHO;
+
+const ECHO_SUITE: &str = "suite = { name = 's', title = 'S' }
+item = [{ id = 'echo', points = 1, kind = 'run', workload = 'echo', time_limit = 1 }]";
 
 /// Defines `edit N`, which changes and tests a project, and `copies`, which counts its builds.
 const PROJECT: &str = r#"set -e
@@ -82,4 +90,57 @@ fn prune_keeps_the_build_of_a_running_command() {
 
     assert_eq!(during_run, "1\n");
     assert_eq!(env.stdout(&prune), "0\n");
+}
+
+#[test]
+fn prune_keeps_the_workspace_of_a_class() {
+    let env = require!(TestEnv::new()).with_own_cache();
+    env.write("class/ada/node.py", ECHO);
+    env.write("suite.toml", ECHO_SUITE);
+    let build = "touch prune-me; until [ -e pruned ]; do sleep 0.05; done; cp node.py built.py";
+    let grade = format!(
+        "exec splitbrain grade suite.toml --all class --out out --csv points.csv \
+         --build '{build}' --program built.py"
+    );
+    let mut grade = env.command(&grade).spawn().unwrap();
+    // A submission with a user of its own is built outside the caches.
+    let find_marker = "find $XDG_CACHE_HOME /var/cache/splitbrain/users -name prune-me";
+    let marker = poll_until("the build has started", || {
+        let markers = env.run_shell(find_marker).stdout;
+        markers.lines().next().map(PathBuf::from)
+    });
+
+    env.assert_succeeds("splitbrain prune --max-size 0");
+    let is_kept = fs::write(marker.with_file_name("pruned"), "").is_ok();
+    if !is_kept {
+        grade.kill().unwrap();
+    }
+    grade.wait().unwrap();
+
+    assert!(is_kept);
+    env.assert_succeeds("grep '^ada,1,1' points.csv");
+}
+
+/// The recorded runs of a custom build name its copy in the cache.
+#[test]
+fn prune_keeps_a_build_that_is_named_by_its_path() {
+    let env = require!(TestEnv::new()).with_own_cache();
+    env.write("node.sh", "#!/bin/sh\necho started >&2; exec sleep 600");
+    let start = "build=$XDG_CACHE_HOME/splitbrain/programs/build
+        mkdir -p $build; cp node.sh $build
+        exec splitbrain test -w echo --bin $build/node.sh --seed 1 --time real \
+            --init-timeout 600000 --out out";
+    let mut run = env.command(start).spawn().unwrap();
+    wait_until("the node has started", || {
+        let log = env.file_path("out/nodes/n0.stderr.log");
+        log.metadata().is_ok_and(|log| log.len() > 0)
+    });
+
+    let prune = "splitbrain prune --max-size 0 >&2; find $XDG_CACHE_HOME -name node.sh | wc -l";
+    let during_run = env.run_shell(prune).stdout;
+    env.assert_succeeds(&format!("kill {}", run.id()));
+    run.wait().unwrap();
+
+    assert_eq!(during_run, "1\n");
+    assert_eq!(env.stdout(prune), "0\n");
 }

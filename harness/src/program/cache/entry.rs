@@ -21,12 +21,16 @@ pub(super) struct Entry {
     /// Whether it is a file. Those are read at once, so they need no guard.
     is_file: bool,
     exists: bool,
+    /// The cache of a submission that contains the entry. Its guard covers all of its entries.
+    private_cache: Option<PathBuf>,
 }
 
 /// A measured entry. If it was unused, it stays locked while this value exists.
 pub(super) struct MeasuredEntry<'a> {
     entry: &'a Entry,
     claim: Option<Claim>,
+    _private_cache_claim: Option<Claim>,
+    pub(super) is_in_use: bool,
     pub(super) bytes: u64,
 }
 
@@ -65,8 +69,12 @@ pub(super) fn list_entries(dir: &Path) -> Vec<Entry> {
         };
         if inner_entries.is_empty() {
             entries.push(entry);
+            continue;
         }
-        entries.extend(inner_entries);
+        for mut inner_entry in inner_entries {
+            inner_entry.private_cache = Some(entry.path.clone());
+            entries.push(inner_entry);
+        }
     }
     entries
 }
@@ -79,7 +87,9 @@ impl Entry {
 
     /// Finds out the size, and whether the entry is in use.
     pub(super) fn measure(&self) -> MeasuredEntry<'_> {
-        let claim = if self.is_file {
+        let private_cache_claim = self.private_cache.as_deref().and_then(Claim::acquire);
+        let is_guarded = self.private_cache.is_some() && private_cache_claim.is_none();
+        let claim = if self.is_file || is_guarded {
             None
         } else {
             Claim::acquire(&self.path)
@@ -90,20 +100,18 @@ impl Entry {
         };
         MeasuredEntry {
             entry: self,
+            is_in_use: is_guarded || (!self.is_file && claim.is_none()),
             claim,
+            _private_cache_claim: private_cache_claim,
             bytes,
         }
     }
 }
 
 impl MeasuredEntry<'_> {
-    pub(super) fn is_in_use(&self) -> bool {
-        !self.entry.is_file && self.claim.is_none()
-    }
-
     /// Deletes the entry, which must not be in use.
     pub(super) fn remove(self) -> io::Result<()> {
-        debug_assert!(!self.is_in_use());
+        debug_assert!(!self.is_in_use);
         match self.claim {
             Some(claim) => remove_dir(&self.entry.path, claim),
             None => fs::remove_file(&self.entry.path),

@@ -12,11 +12,12 @@ mod guard;
 mod tests;
 
 use std::cmp::Reverse;
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
+use std::{fs, io};
 
 use results::store::RetentionPolicy;
+use sandbox::lookup;
 
 use super::sandbox_policy::{cache_dir, create_cache_dir, user_cache};
 use entry::{Entry, list_entries};
@@ -92,6 +93,19 @@ pub(crate) fn guarded_cache_dir(names: &[&str]) -> Option<PathBuf> {
     Some(top)
 }
 
+/// Guards the built program that contains `path`, if there is one, until this process exits. A
+/// replay finds such a path in its recorded run, and not through a lookup in the cache.
+pub(crate) fn guard_build_at(path: &Path) -> io::Result<()> {
+    let Ok(programs) = user_cache(PROGRAMS_CACHE).and_then(fs::canonicalize) else {
+        return Ok(());
+    };
+    let mut ancestors = path.ancestors().filter_map(lookup::canonicalize);
+    match ancestors.find(|dir| dir.parent() == Some(&programs)) {
+        Some(entry) => keep_until_exit(&entry),
+        None => Ok(()),
+    }
+}
+
 /// Deletes the directory `entry`, unless a command is using it.
 pub(crate) fn evict(entry: &Path) {
     if let Some(claim) = Claim::acquire(entry) {
@@ -115,7 +129,7 @@ fn prune_entries(mut entries: Vec<Entry>, limits: RetentionPolicy, is_dry_run: b
             || limits.max_bytes.is_some_and(|max| kept_bytes + bytes > max)
             || (entry.is_build && limits.max_count.is_some_and(|max| kept_builds >= max));
 
-        if !is_expired || measured.is_in_use() {
+        if !is_expired || measured.is_in_use {
             kept_bytes += bytes;
             kept_builds += usize::from(entry.is_build);
         } else if is_dry_run {

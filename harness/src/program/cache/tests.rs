@@ -101,3 +101,17 @@ fn entry_stays_until_its_last_guard_is_dropped() {
     remaining(cache.path(), size_limit(0));
     assert_eq!(dir_entries(cache.path()).count(), 0);
 }
+
+#[test]
+fn guard_of_a_private_cache_covers_its_entries() {
+    let cache = filled_cache();
+    let private_cache = cache.path().join("graded-1");
+    fs::write(private_cache.join("hashes"), "text").unwrap();
+    let entries = list_entries(cache.path());
+
+    let _guard = CacheGuard::acquire(&private_cache).unwrap();
+    prune_entries(entries, size_limit(0), false);
+
+    assert_eq!(remaining(cache.path(), size_limit(0)), "b");
+    assert!(private_cache.join("hashes").exists());
+}
