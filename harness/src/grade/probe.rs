@@ -10,6 +10,7 @@ use workloads::{Event, RunOptions, Workload};
 
 use crate::prepare::{PrepareError, PrepareErrorKind};
 use crate::program::diagnose::{CrashInfo, Lack};
+use crate::program::sandbox_policy::ScratchDir;
 use crate::program::{Program, Settings};
 use crate::run::{RunLocation, RunRequest, run};
 use crate::supervisor::ClockMode;
@@ -57,7 +58,7 @@ impl Prober {
     ) -> Result<ProbeOutcome, PrepareError> {
         let machine_error =
             |message: String| PrepareError::new(PrepareErrorKind::MachineFailed, message);
-        let dir = tempfile::tempdir().map_err(|error| machine_error(error.to_string()))?;
+        let dir = ScratchDir::create(settings).map_err(|error| machine_error(error.to_string()))?;
         let request = RunRequest {
             program: program.clone(),
             seed: Seed(1),

@@ -12,6 +12,7 @@ use super::build::{BuildCommand, Builder, CommandError, CommandFailure};
 use super::language::Language;
 use super::project::Project;
 use super::{BuildOptions, PrepareError, PrepareErrorKind, Upload, Workspace};
+use crate::program::sandbox_policy::ScratchDir;
 use crate::program::{Program, Settings, find_in_path, shebang_interpreters};
 use crate::supervisor::ClockMode;
 
@@ -189,7 +190,7 @@ impl Runtime {
         } else {
             format!("{code}\n")
         };
-        let dir = tempfile::tempdir().map_err(machine_error)?;
+        let dir = ScratchDir::create(settings).map_err(machine_error)?;
         let source = dir.path().join(file);
         fs::write(&source, text).map_err(machine_error)?;
 
@@ -240,7 +241,7 @@ pub(super) async fn run_in_empty_dir(
     program: &Program,
     settings: &Settings,
 ) -> Result<String, PrepareError> {
-    let work_dir = tempfile::tempdir().map_err(machine_error)?;
+    let work_dir = ScratchDir::create(settings).map_err(machine_error)?;
     let dir = work_dir.path().join("empty");
     fs::create_dir(&dir).map_err(machine_error)?;
 

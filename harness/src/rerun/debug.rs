@@ -12,6 +12,7 @@ use crate::driver::virtual_time::{Probes, find_hang};
 use crate::error::FatalError;
 use crate::os;
 use crate::program::Program;
+use crate::program::sandbox_policy::ScratchDir;
 use crate::run::recorded_run::RecordedRun;
 use crate::run::{self, RunLocation};
 use crate::supervisor::ClockMode;
@@ -346,7 +347,7 @@ pub(crate) fn debug(
     request: Request,
     executor: &mut Executor,
 ) -> Result<(Session, VerdictDocument), FatalError> {
-    let scratch = tempfile::tempdir()?;
+    let scratch = ScratchDir::create(&executor.settings)?;
     let location = RunLocation::Exact(scratch.path().join("run"));
     let mut probes = Probes {
         debugger: Some((request, Session::default())),

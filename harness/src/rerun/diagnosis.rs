@@ -12,6 +12,7 @@ use workloads::campaign::LONG_DEADLINE_S;
 use super::Rerun;
 use super::shrink::{Miss, RunTrace, ShrinkStep, Shrinker, Target};
 use crate::error::FatalError;
+use crate::program::sandbox_policy::ScratchDir;
 use crate::run::RunRequest;
 use crate::workers::{Executor, Task};
 
@@ -36,7 +37,7 @@ pub(crate) fn diagnose(
     executor: &mut Executor,
 ) -> Result<Diagnosis, FatalError> {
     let plan = request.to_plan()?;
-    let scratch = tempfile::tempdir()?;
+    let scratch = ScratchDir::create(&executor.settings)?;
     let mut execute = |plan| {
         let trial = Rerun::new(plan, &request.program).execute(scratch.path(), executor)?;
         executor.check_signal().map(|()| trial)

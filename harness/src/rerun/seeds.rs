@@ -11,6 +11,7 @@ use workloads::{Event, resolve_scenario};
 use super::timing;
 use super::unexplored::Controls;
 use crate::error::FatalError;
+use crate::program::sandbox_policy::ScratchDir;
 use crate::run::{self, EventCallback, RunRequest};
 use crate::workers::{Batch, Executor, ProgressLine, Task, TaskResult};
 
@@ -77,7 +78,7 @@ pub(crate) fn run_all(
         is_futile: false,
         progress,
     };
-    executor.run_batch(tempfile::tempdir()?.path(), &mut batch)?;
+    executor.run_batch(ScratchDir::create(&executor.settings)?.path(), &mut batch)?;
     let mut runs = batch.runs;
     drop(batch.progress);
 

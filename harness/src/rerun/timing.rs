@@ -12,6 +12,7 @@ use results::{RunDir, VerdictDocument};
 
 use super::{Rerun, Trial};
 use crate::error::FatalError;
+use crate::program::sandbox_policy::ScratchDir;
 use crate::run::RunRequest;
 use crate::workers::{Executor, Task};
 
@@ -47,8 +48,8 @@ pub(super) fn mark_assumptions(
         }
         let mut plan = request.to_plan()?;
         plan.options.max_stall = Some(limit_ms);
-        let trial =
-            Rerun::new(plan, &request.program).execute(tempfile::tempdir()?.path(), executor)?;
+        let trial = Rerun::new(plan, &request.program)
+            .execute(ScratchDir::create(&executor.settings)?.path(), executor)?;
         if !trial.is_complete {
             return Ok(());
         }

@@ -8,6 +8,7 @@ use results::{RunDir, VerdictDocument};
 
 use super::Rerun;
 use crate::error::FatalError;
+use crate::program::sandbox_policy::ScratchDir;
 use crate::run::RunRequest;
 use crate::workers::{Executor, Task};
 
@@ -41,7 +42,7 @@ impl Controls {
         if !failures.is_subset(&self.examined) {
             let plan = request.to_plan()?.with_fair_schedule();
             let rerun = Rerun::new(plan, &request.program);
-            let trial = rerun.execute(tempfile::tempdir()?.path(), executor)?;
+            let trial = rerun.execute(ScratchDir::create(&executor.settings)?.path(), executor)?;
             if trial.is_complete {
                 self.failing.extend(labels(&trial.checks));
             }

@@ -12,6 +12,7 @@ use workloads::{RunOptions, resolve_scenario};
 
 use super::{PlannedRun, RunError, RunLocation, RunRequest, run, run_with_probes};
 use crate::driver::virtual_time::Probes;
+use crate::program::sandbox_policy::ScratchDir;
 use crate::program::{Program, Settings};
 use crate::supervisor::ClockMode;
 use crate::supervisor::cancellation::Cancellation;
@@ -52,7 +53,7 @@ pub async fn calibrate(
         return Ok(None);
     }
 
-    let scratch = tempfile::tempdir().map_err(RunError::Nodes)?;
+    let scratch = ScratchDir::create(settings).map_err(RunError::Nodes)?;
     let scenario = resolve_scenario(options).map_err(RunError::Workload)?;
     // A scenario may work only with its own number of nodes.
     let node_counts: &[usize] = if scenario.has_network() {

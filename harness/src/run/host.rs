@@ -19,7 +19,7 @@ use crate::driver::{NodeReport, RunSpec, StopHandle, WorkDirs, real_time, virtua
 use crate::prepare::scenario::{Machine, StagedFiles};
 use crate::program::Settings;
 use crate::program::fingerprint::installed;
-use crate::program::sandbox_policy::{file_modes, host_user};
+use crate::program::sandbox_policy::{ScratchDir, file_modes, host_user};
 use crate::supervisor::kill_strays;
 
 /// The machine that the programs of a run see.
@@ -30,7 +30,11 @@ pub(super) struct Host {
 
 /// The clock of a [`Host`], with the resources that only it needs.
 enum HostClock {
-    Virtual(Box<World>),
+    /// Virtual time, with the directory for the world's temporary files.
+    Virtual {
+        world: Box<World>,
+        _scratch: ScratchDir,
+    },
     /// Real time, with the reason why virtual time is not used. `drive` takes the proxy.
     Real(String, Option<Box<Proxy>>),
 }
@@ -46,7 +50,14 @@ impl Host {
         std::fs::create_dir_all(nodes_dir)?;
         let work_dirs = WorkDirs::acquire(nodes_dir, plan, settings)?;
         let clock = match clock {
-            SelectedClock::Virtual(world) => HostClock::Virtual(world),
+            SelectedClock::Virtual(mut world) => {
+                let scratch = ScratchDir::create(settings)?;
+                world.set_temp_dir(scratch.path());
+                HostClock::Virtual {
+                    world,
+                    _scratch: scratch,
+                }
+            }
             SelectedClock::Real(reason) => {
                 let proxy = Proxy::open(&plan.layout).await?;
                 HostClock::Real(reason, Some(Box::new(proxy)))
@@ -58,7 +69,7 @@ impl Host {
     /// Returns the traced programs, unless they run in real time.
     pub(super) fn world(&self) -> Option<&World> {
         match &self.clock {
-            HostClock::Virtual(world) => Some(world),
+            HostClock::Virtual { world, .. } => Some(world),
             HostClock::Real(..) => None,
         }
     }
@@ -75,7 +86,7 @@ impl Host {
             file_modes::close_builds(spec.settings)?;
             let work_dirs = &self.work_dirs;
             let result = match &mut self.clock {
-                HostClock::Virtual(world) => {
+                HostClock::Virtual { world, .. } => {
                     let result =
                         virtual_time::run(spec, world, work_dirs, sink, &mut stop, probes).await;
                     installed::announce(world, spec.settings);
@@ -111,7 +122,7 @@ impl Host {
     /// Returns the determinism level of the finished run.
     pub(super) fn reproducibility(&self, plan: &Plan) -> Reproducibility {
         match &self.clock {
-            HostClock::Virtual(world) => Reproducibility::for_virtual_time(world, plan),
+            HostClock::Virtual { world, .. } => Reproducibility::for_virtual_time(world, plan),
             HostClock::Real(reason, _) => Reproducibility::for_real_time(reason.clone(), plan),
         }
     }

@@ -276,15 +276,17 @@ fn campaign_is_compared_with_the_previous_one() {
 
 #[test]
 fn failed_calibration_stops_the_campaign() {
-    let env = require!(TestEnv::new());
+    let env = require!(TestEnv::with_tools(&["flock"]));
+    env.write("node.sh", "#!/bin/sh\nexec 9<\"$0\"; flock -n 9");
     env.write(
         "c.toml",
         "campaign = { name = 'c', time_budget = 1 }
         run = [{ workload = 'raft' }]
-        program = [{ name = 'slow', bin = 'splitbrain', args = ['node', 'raft-slow'] }]",
+        program = [{ name = 'locking', bin = './node.sh' }]",
     );
 
-    let output = env.run_shell("TMPDIR=$PWD/missing splitbrain campaign c.toml --out c");
+    // A lock from outside the run is a failure of the machine.
+    let output = env.run_shell("flock node.sh splitbrain campaign c.toml --out c");
 
     let stderr = &output.stderr;
     assert_eq!(output.exit_code, Some(70), "{stderr}");

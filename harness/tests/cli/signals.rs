@@ -10,6 +10,7 @@ use serde_json::Value;
 use support::proc::{find_pids_by_arg, wait_until};
 use support::program::{Program, python_node};
 use support::run::{RunBuilder, RunHandle, RunOutput};
+use support::test_env::TestEnv;
 use support::{Skip, host, require};
 use workloads::Event;
 use workloads::event::MessageEventKind;
@@ -221,4 +222,29 @@ fn sigkill_leaves_readable_run_dir_and_no_nodes() {
     });
     assert!(!outcome.dir.join("verdict.json").exists());
     assert_run_dir_is_readable(&outcome.dir);
+}
+
+#[test]
+fn next_command_removes_the_temporary_files_of_a_killed_one() {
+    let env = require!(TestEnv::new());
+    let test = "TMPDIR=$PWD/tmp exec splitbrain test -w echo --bin splitbrain --seed 1";
+    env.assert_succeeds("mkdir tmp");
+    let endless_test = format!("{test} --time-limit 1000000 --out out -- node echo");
+    let mut run = env.command(&endless_test).spawn().unwrap();
+    let list_stubs = format!(
+        "find tmp /tmp/splitbrain-$(id -u)* -maxdepth 2 -name 'splitbrain-standins-{}-*'",
+        run.id()
+    );
+    let has_stubs = || !env.run_shell(&list_stubs).stdout.is_empty();
+    wait_until("the stubs", has_stubs);
+
+    run.kill().unwrap();
+    run.wait().unwrap();
+
+    // A process that the harness was starting may hold the lock a little longer.
+    wait_until("the removal of the stubs", || {
+        env.assert_succeeds(&format!("{test} --time-limit 1 -- node echo"));
+        !has_stubs()
+    });
+    assert_eq!(env.stdout("ls -A tmp"), "");
 }

@@ -19,6 +19,8 @@ const OVERHEAD_BYTES: usize = 4096;
 /// A temporary directory of stub files, created on first use and removed on drop.
 #[derive(Debug, Default)]
 pub(crate) struct StubDir {
+    /// The directory in which it is created. The default is [`std::env::temp_dir`].
+    pub(crate) parent: Option<PathBuf>,
     directory: Option<PathBuf>,
     /// The numbers of the stubs that exist.
     numbers: Range<u64>,
@@ -32,7 +34,8 @@ impl StubDir {
     /// failure.
     pub(crate) fn ensure_directory(&mut self) -> Option<PathBuf> {
         if self.directory.is_none() {
-            self.directory = create_directory();
+            let parent = self.parent.get_or_insert_with(std::env::temp_dir);
+            self.directory = create_directory(parent);
         }
         self.directory.clone()
     }
@@ -85,12 +88,12 @@ impl Drop for StubDir {
 
 /// Creates a new directory. Never reuses an existing one, in which another user could have planted
 /// symbolic links.
-fn create_directory() -> Option<PathBuf> {
+fn create_directory(parent: &Path) -> Option<PathBuf> {
     static COUNT: AtomicU64 = AtomicU64::new(0);
     loop {
         let count = COUNT.fetch_add(1, Ordering::Relaxed);
         let name = format!("splitbrain-standins-{}-{count}", std::process::id());
-        let path = std::env::temp_dir().join(name);
+        let path = parent.join(name);
         match fs::create_dir(&path) {
             Ok(()) => return Some(path),
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}

@@ -125,6 +125,7 @@ impl World {
         fn set_awaited(usize, bool);
         fn shut_down(Duration, impl FnMut(Event));
         fn set_clock_skew(usize, ClockSkew, TimeNs);
+        fn set_temp_dir(&std::path::Path);
         fn socket_hubs() -> Vec<PathBuf>;
         fn stub_directory() -> Option<PathBuf>;
         fn start(usize, &Command) -> Result<(), Error>;

@@ -149,7 +149,7 @@ impl<'a> VirtualBackend<'a> {
             nodes,
             sandboxes,
             upgrades,
-            initial_files: InitialFiles::save(spec.plan, work_dirs)?,
+            initial_files: InitialFiles::save(spec.plan, work_dirs, spec.settings)?,
             pending_starts: VecDeque::new(),
             poll_count: 0,
             next_checked_node: 0,

@@ -6,21 +6,22 @@ use std::{fs, io};
 
 use engine::plan::Plan;
 use results::run_dir::{make_writable, remove_tree};
-use tempfile::TempDir;
 use vtime::HIDDEN_PREFIX;
 use workloads::fault::Fault;
 
 use crate::driver::WorkDirs;
 use crate::prepare::copy_tree;
+use crate::program::Settings;
+use crate::program::sandbox_policy::ScratchDir;
 
 /// Copies of the files that nodes had before their first start, such as their configuration.
 pub(super) struct InitialFiles {
-    by_host: BTreeMap<usize, TempDir>,
+    by_host: BTreeMap<usize, ScratchDir>,
 }
 
 impl InitialFiles {
     /// Copies the directories that `plan` may wipe.
-    pub(super) fn save(plan: &Plan, work_dirs: &WorkDirs) -> io::Result<Self> {
+    pub(super) fn save(plan: &Plan, work_dirs: &WorkDirs, settings: &Settings) -> io::Result<Self> {
         let mut by_host = BTreeMap::new();
         if plan
             .faults
@@ -28,7 +29,7 @@ impl InitialFiles {
             .any(|planned| planned.fault == Fault::Wipe)
         {
             for host in plan.layout.eligible_nodes(Fault::Wipe).unwrap_or_default() {
-                let copy = tempfile::tempdir()?;
+                let copy = ScratchDir::create(settings)?;
                 copy_tree(work_dirs.directory(host), copy.path())?;
                 remove_entries(copy.path(), is_hidden)?;
                 by_host.insert(host, copy);

@@ -10,7 +10,7 @@ use workloads::event::ExitStatus;
 
 use super::command::{BuildCommand, CommandEnd};
 use super::error::CommandError;
-use crate::program::sandbox_policy::{SandboxFactory, host_user, path_aliases};
+use crate::program::sandbox_policy::{SandboxFactory, ScratchDir, host_user, path_aliases};
 use crate::supervisor::traced_process::{exceeded_limit, exit_status, spawn};
 
 /// The CPU time after which a command that makes no system call is preempted.
@@ -29,7 +29,9 @@ pub(super) async fn run(
         seed,
         ..vtime::Settings::default()
     };
+    let scratch = ScratchDir::create(command.settings)?;
     let mut world = World::new(world_settings, 1).map_err(io::Error::other)?;
+    world.set_temp_dir(scratch.path());
     world.set_aliases(path_aliases(
         work_dir,
         std::iter::once(&command.program),

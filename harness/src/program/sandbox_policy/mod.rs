@@ -49,7 +49,7 @@ pub(crate) use isolation::{
 pub(crate) use shadow_memory::{has_dynamic_symbol, has_shadow_memory};
 #[cfg(test)]
 pub(crate) use work_root::lock_free_slot;
-pub(crate) use work_root::{Slot, lock_user_slot};
+pub(crate) use work_root::{ScratchDir, Slot, lock_user_slot};
 pub(crate) use worker::{WorkerAccess, find_outward_link};
 
 /// Default of `--memory-limit`.

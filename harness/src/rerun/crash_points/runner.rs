@@ -11,6 +11,7 @@ use results::{RunDir, VerdictDocument};
 
 use super::CrashPointSweep;
 use crate::error::FatalError;
+use crate::program::sandbox_policy::ScratchDir;
 use crate::rerun::Rerun;
 use crate::run::{self, RunRequest};
 use crate::workers::{Batch, Executor, MAX_SUMMARY_CHARS, ProgressLine, TaskResult};
@@ -39,7 +40,7 @@ pub(crate) fn sweep(
         sweep: &mut sweep,
         progress,
     };
-    executor.run_batch(tempfile::tempdir()?.path(), &mut batch)?;
+    executor.run_batch(ScratchDir::create(&executor.settings)?.path(), &mut batch)?;
     drop(batch);
 
     let mut verdict = baseline;

@@ -6,6 +6,7 @@ use results::run_dir::link_tree;
 use crate::driver::virtual_time::Probes;
 use crate::error::FatalError;
 use crate::program::Program;
+use crate::program::sandbox_policy::ScratchDir;
 use crate::rerun::Rerun;
 use crate::run::RunLocation;
 use crate::run::recorded_run::RecordedRun;
@@ -18,7 +19,7 @@ pub(crate) fn restore(
     program: &Program,
     executor: &mut Executor,
 ) -> Result<(), FatalError> {
-    let scratch = tempfile::tempdir()?;
+    let scratch = ScratchDir::create(&executor.settings)?;
     let replay_dir = scratch.path().join("run");
     let replay = Rerun::new(recorded.plan.clone(), program).record(
         &RunLocation::Exact(replay_dir.clone()),

@@ -258,6 +258,12 @@ impl World {
         &self.files.used_paths
     }
 
+    /// Sets the directory in which the world creates its temporary files, so that the caller can
+    /// remove them if this process is killed. Call it before any other method.
+    pub fn set_temp_dir(&mut self, dir: &std::path::Path) {
+        self.files.stubs.parent = Some(dir.to_owned());
+    }
+
     /// Returns the directory of the stubs for `/proc` files, or `None` if it cannot be created.
     pub fn stub_directory(&mut self) -> Option<std::path::PathBuf> {
         self.files.stubs.ensure_directory()
