@@ -36,6 +36,14 @@ pub(crate) fn restore(
         .verdict
         .as_ref()
         .is_some_and(|run| run.journal_hash == replay.journal_hash);
+    if replay.has_machine_failed() {
+        let message = format!(
+            "cannot recreate the deleted files of {}: {}",
+            dir.display(),
+            replay.summary
+        );
+        return Err(FatalError::new(Exit::Unknown, message));
+    }
     if !is_same {
         let message = format!(
             "cannot recreate the deleted files of {}, because the replay differs from the run",

@@ -7,7 +7,7 @@ use checker::Verdict;
 use checker::report::CheckResult;
 use engine::plan::Plan;
 use nix::unistd::{AccessFlags, access};
-use results::document::TimeMode;
+use results::document::{StopReason, TimeMode};
 use results::outcome::CommandOutcome;
 use results::run_dir::{OwnFiles, create_unique_dir, outermost_run, remove_run};
 use results::{RunDir, VerdictDocument};
@@ -198,10 +198,22 @@ impl Replayer<'_> {
     }
 }
 
-/// Returns a message if the runs cannot be compared because one of them used real time.
+/// Returns a message if the runs cannot be compared because one of them used real time, or was
+/// spoiled by the machine.
 fn incomparable_reason(recorded: &RecordedRun, replayed: &VerdictDocument) -> Option<String> {
     let run = recorded.directory.path().display();
-    if replayed.time_mode == TimeMode::Real {
+    let original = recorded.verdict.as_ref();
+    let original_stop = original.and_then(|run| run.circumstances.stop_reason.as_ref());
+    if replayed.has_machine_failed() {
+        Some(format!(
+            "The machine failed during the replay, so it cannot be compared with {run}:"
+        ))
+    } else if let Some(StopReason::HostFailure(cause)) = original_stop {
+        Some(format!(
+            "{run} cannot be reproduced, because the machine failed during it ({cause}). This is \
+             the result of a new run with the same settings:"
+        ))
+    } else if replayed.time_mode == TimeMode::Real {
         Some(format!(
             "Runs in real time are not deterministic. This is the result of a new run with the \
              same settings as {run}:"

@@ -146,6 +146,14 @@ for _ in range((pages * os.sysconf('SC_PAGESIZE') >> 20) - 8):
     fcntl.fcntl(os.pipe()[1], fcntl.F_SETPIPE_SZ, 1 << 20)
 sys.exit(subprocess.call(sys.argv[1:]))";
 
+/// Opens FIFOs without blocking, after it has resized another pipe.
+const FIFO_NODE: &str = "#!/usr/bin/python3
+import fcntl, os
+fcntl.fcntl(os.pipe()[1], fcntl.F_SETPIPE_SZ, 4096)
+for name in map(str, range(200)):
+    os.mkfifo(name)
+    os.open(name, os.O_RDWR)";
+
 #[test]
 fn user_without_pipe_quota() {
     require!(host::root());
@@ -160,6 +168,7 @@ fn user_without_pipe_quota() {
         "app/pipes.py",
         "#!/usr/bin/python3\nimport os\nfor _ in range(200): os.pipe()",
     );
+    env.write("app/fifos.py", FIFO_NODE);
     // The quota counts all pipes of a user, so no other test may have this one.
     let own_user = ["setpriv", "--reuid=4323", "--regid=4323", "--clear-groups"];
     let splitbrain = unprivileged_splitbrain(&env, &own_user, "/usr/bin/python3 hold.py");
@@ -173,8 +182,27 @@ fn user_without_pipe_quota() {
     for args in [
         "--bin app/quiet.sh --node-count 50",
         "--bin app/pipes.py --node-count 1",
+        "--bin app/fifos.py --node-count 1",
     ] {
         assert_host_fault(&run(args), HostFault::PipeQuota);
+    }
+
+    // Whichever of a run and its replay has lacked the quota, that is not a divergence.
+    let with_quota = splitbrain.replace("/usr/bin/python3 hold.py", "");
+    for (recorder, replayer, exit_code) in
+        [(&with_quota, &splitbrain, 3), (&splitbrain, &with_quota, 1)]
+    {
+        let test = "test -w echo --bin app/pipes.py --node-count 1 --seed 1 --out run";
+        env.run_shell(&format!("{recorder} {test}"));
+
+        let replay = env.assert_exits(&format!("{replayer} replay run 2>&1"), exit_code);
+
+        assert!(
+            replay.stdout.contains("too many pipes"),
+            "{}",
+            replay.stdout
+        );
+        assert!(!replay.stdout.contains("diverged"), "{}", replay.stdout);
     }
 }
 

@@ -1,6 +1,7 @@
 //! Records the failures that end a run, and decides whether the machine or a program caused them.
 
 use std::cell::OnceCell;
+use std::collections::BTreeSet;
 use std::io;
 
 use nix::sys::resource::{Resource, getrlimit};
@@ -27,8 +28,8 @@ pub(crate) struct Failures {
     are_signals_limited: bool,
     /// Whether a program has set `RLIMIT_FSIZE`.
     pub(super) is_file_size_limited: bool,
-    /// Whether a program has used `F_SETPIPE_SZ`.
-    pub(super) has_resized_pipe: bool,
+    /// The device and the inode of each pipe on which a program has used `F_SETPIPE_SZ`.
+    pub(super) resized_pipes: BTreeSet<(u64, u64)>,
 }
 
 impl Failures {

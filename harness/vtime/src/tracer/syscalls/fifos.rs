@@ -17,13 +17,10 @@ use crate::tracer::state::WaitReason;
 /// Directories that are assumed to contain no FIFOs that could block.
 const SYSTEM_DIRS: &[&str] = &["/proc", "/sys", "/dev", "/usr", "/lib", "/lib64", "/etc"];
 
-/// Returns whether the call is a blocking open of a FIFO at the absolute `path`.
-pub(super) fn is_blocking_open(call: &Syscall, path: &Path) -> bool {
-    let flags = call.open_flags();
-    if flags & (O_NONBLOCK | libc::O_PATH) != 0
-        || flags & O_ACCMODE == O_RDWR
-        || SYSTEM_DIRS.iter().any(|dir| path.starts_with(dir))
-    {
+/// Returns whether the call opens a FIFO at the absolute `path`, which may create its pipe.
+pub(super) fn is_fifo_open(call: &Syscall, path: &Path) -> bool {
+    let opens_no_pipe = call.open_flags() & (libc::O_PATH | libc::O_DIRECTORY) != 0;
+    if opens_no_pipe || SYSTEM_DIRS.iter().any(|dir| path.starts_with(dir)) {
         return false;
     }
 
@@ -36,10 +33,27 @@ pub(super) fn is_blocking_open(call: &Syscall, path: &Path) -> bool {
 
 /// Opens a FIFO, or blocks the thread until the other end is open.
 pub(super) fn handle(world: &mut World, call: &Syscall) -> SyscallAction {
+    let flags = call.open_flags();
+    if flags & O_NONBLOCK != 0 || flags & O_ACCMODE == O_RDWR {
+        return open_at_once(world, call);
+    }
+
     match try_open(world, call) {
         Some(result) => SyscallAction::Return(result),
         None => SyscallAction::Block(WaitReason::Retry, None),
     }
+}
+
+/// Executes an open that does not wait for the other end.
+fn open_at_once(world: &mut World, call: &Syscall) -> SyscallAction {
+    // If the thread has exited, the result does not matter.
+    let result = world
+        .inject(call.thread, call.number, call.args)
+        .unwrap_or(0);
+    if let Ok(fd @ 0..) = i32::try_from(result) {
+        pipes::check_fifo_capacity(world, call, fd);
+    }
+    SyscallAction::Return(result)
 }
 
 /// Tries to open the FIFO. Returns the result of the call, or `None` until the other end is open.
@@ -73,10 +87,7 @@ pub(super) fn try_open(world: &mut World, call: &Syscall) -> Option<i64> {
         return None;
     }
 
-    // The FIFO may have been open already, with a capacity that the program has chosen.
-    if !world.failures.has_resized_pipe {
-        pipes::check_capacity(world, call, fd);
-    }
+    pipes::check_fifo_capacity(world, call, fd);
 
     let original_flags = call.open_flags() as u64;
     let fd = fd as u64;

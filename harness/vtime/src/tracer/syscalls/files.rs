@@ -27,7 +27,7 @@ pub(super) fn open(world: &mut World, call: &Syscall) -> SyscallAction {
     let mut args = call.args;
     if let Some(absolute) = call.absolute_path() {
         record_open(world, call, &absolute, call.open_flags());
-        if fifos::is_blocking_open(call, &absolute) {
+        if fifos::is_fifo_open(call, &absolute) {
             return fifos::handle(world, call);
         }
         if let Some(stub) = find_stub(world, call, absolute.as_os_str().as_encoded_bytes())

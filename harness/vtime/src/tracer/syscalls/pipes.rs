@@ -3,6 +3,8 @@
 //! All pipes of a user share one quota. Beyond it, Linux creates small pipes and refuses to enlarge
 //! them, so a correct program could block forever. See "Pipe capacity" in pipe(7).
 
+use std::os::unix::fs::{FileTypeExt, MetadataExt};
+
 use super::fd_probe::FdProbe;
 use super::{Syscall, SyscallAction, fail_with, fd_probe};
 use crate::failure::HostFault;
@@ -14,6 +16,11 @@ pub(super) fn create(world: &mut World, call: &Syscall) -> SyscallAction {
     let Some(result) = world.inject(call.thread, call.number, call.args) else {
         return fail_with(libc::EIO);
     };
+    // This is the result beyond the hard quota.
+    if result == -i64::from(libc::ENFILE) {
+        let quota = "the sysctl fs.pipe-user-pages-hard or fs.file-max";
+        world.failures.record(HostFault::UserQuota(quota));
+    }
     if result == 0
         && let Some(reader) = call.memory.read_u32(call.args[0])
     {
@@ -44,7 +51,9 @@ pub(super) fn resize(world: &mut World, call: &Syscall) -> SyscallAction {
     if result == -i64::from(libc::EPERM) {
         world.failures.record(HostFault::PipeQuota);
     }
-    world.failures.has_resized_pipe = true;
+    if let Some(pipe) = identify_fifo(call, call.int_arg(0)) {
+        world.failures.resized_pipes.insert(pipe);
+    }
     SyscallAction::Return(result)
 }
 
@@ -64,8 +73,25 @@ pub(super) fn set_output_flags(world: &World, call: &Syscall) -> SyscallAction {
     }
 }
 
+/// Like [`check_capacity`], for a FIFO that the caller has just opened.
+pub(super) fn check_fifo_capacity(world: &mut World, call: &Syscall, fd: i32) {
+    // It may have been open already, with a capacity that the program has chosen.
+    if let Some(fifo) = identify_fifo(call, fd)
+        && !world.failures.resized_pipes.contains(&fifo)
+    {
+        check_capacity(world, call, fd);
+    }
+}
+
+/// Returns the device and the inode of the caller's pipe or FIFO `fd`.
+fn identify_fifo(call: &Syscall, fd: i32) -> Option<(u64, u64)> {
+    let file = std::fs::metadata(call.fd_link(fd)).ok()?;
+    let is_fifo = file.file_type().is_fifo();
+    is_fifo.then(|| (file.dev(), file.ino()))
+}
+
 /// Records a failure of the machine if the caller's pipe `fd` is smaller than usual.
-pub(super) fn check_capacity(world: &mut World, call: &Syscall, fd: i32) {
+fn check_capacity(world: &mut World, call: &Syscall, fd: i32) {
     let args = [fd as u64, libc::F_GETPIPE_SZ as u64, 0, 0, 0, 0];
     let result = world.inject(call.thread, libc::SYS_fcntl, args);
     let bytes = result.and_then(|bytes| u64::try_from(bytes).ok());

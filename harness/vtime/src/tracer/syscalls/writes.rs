@@ -92,7 +92,7 @@ fn write_output(world: &mut World, call: &Syscall, transfer: Transfer) -> Syscal
     let needs_chunks = transfer == Transfer::Buffer
         && length > PIPE_BYTES
         && length <= MAX_BUFFERED_OUTPUT_BYTES as u64
-        && !world.failures.has_resized_pipe;
+        && world.failures.resized_pipes.is_empty();
     if !needs_chunks {
         return SyscallAction::PassThrough;
     }
