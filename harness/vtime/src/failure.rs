@@ -19,6 +19,9 @@ pub enum HostFault {
     /// A process died of a `SIGKILL` that neither the tracer nor a program caused.
     #[error("a process was killed from outside the run, possibly by the OOM killer")]
     OutsideKill,
+    /// A process received this other signal, which neither the tracer nor a program caused.
+    #[error("a process received signal {0} from outside the run")]
+    OutsideSignal(i32),
     /// A `fork` or `clone` failed although the programs were far below their own limit.
     #[error("the machine could not create another process or thread")]
     OutOfProcesses,

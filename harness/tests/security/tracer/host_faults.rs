@@ -24,8 +24,12 @@ fn assert_host_fault(document: &Value, fault: HostFault) {
     assert!(reason.ends_with(&fault.to_string()), "{document:#}");
 }
 
-/// Runs a node, and kills its process that calls `offer()`.
 fn assert_kill_is_noticed(code: &str) {
+    assert_signal_is_noticed(code, Signal::SIGKILL, HostFault::OutsideKill);
+}
+
+/// Runs a node, and sends `SIGCONT` and `signal` to its process that calls `offer()`.
+fn assert_signal_is_noticed(code: &str, signal: Signal, fault: HostFault) {
     let code = format!("def offer(): libc.prctl(15, b'victim')\n{code}");
     let mut node = require!(attacker(&code));
     let marker = format!(
@@ -40,9 +44,29 @@ fn assert_kill_is_noticed(code: &str) {
     let pid = poll_until("the victim", || {
         find_pids_by_arg(&marker).into_iter().find(is_victim)
     });
-    kill(Pid::from_raw(pid.cast_signed()), Signal::SIGKILL).expect("the victim exists");
+    for signal in [Signal::SIGCONT, signal] {
+        kill(Pid::from_raw(pid.cast_signed()), signal).expect("the victim exists");
+    }
 
-    assert_host_fault(&run.wait().document, HostFault::OutsideKill);
+    assert_host_fault(&run.wait().document, fault);
+}
+
+#[test]
+fn outside_signal_in_each_way_of_receiving_it() {
+    let fault = HostFault::OutsideSignal(Signal::SIGTERM as i32);
+    for code in [
+        "offer()",
+        "signal.signal(15, lambda *_: os._exit(1))\noffer()",
+        "offer()\nwhile True: os.readlink('/proc/self/exe')",
+        "
+signal.pthread_sigmask(signal.SIG_BLOCK, [15])
+offer()
+def on(m):
+    assert not signal.sigtimedwait([15], 0)
+    echo(m)",
+    ] {
+        assert_signal_is_noticed(code, Signal::SIGTERM, fault);
+    }
 }
 
 #[test]
@@ -76,8 +100,25 @@ def on(m):
     );
 }
 
-/// The ways in which a node can have one of its processes killed, or a fork refused.
+/// The ways in which a node can have one of its processes signaled, or a fork refused.
 const SELF_INFLICTED: &[&str] = &[
+    "os.fork() or os.kill(0, 15)",
+    "
+as_if_from_outside = struct.pack('i124x', 15)
+rt_sigqueueinfo = {'x86_64': 129, 'aarch64': 138}[os.uname().machine]
+libc.syscall(rt_sigqueueinfo, os.getpid(), 15, as_if_from_outside)",
+    "
+if os.fork() == 0:
+    if os.fork() == 0:
+        libc.prctl(1, 15)
+        time.sleep(0.05)
+    time.sleep(0.01)
+    os._exit(0)",
+    "
+signal.signal(signal.SIGPIPE, signal.SIG_DFL)
+reader, writer = os.pipe()
+os.close(reader)
+os.write(writer, b'x')",
     "os.kill(os.getpid(), 9)",
     "signal.pthread_kill(threading.get_ident(), 9)",
     "libc.sigqueue(os.getpid(), 9, 0)",

@@ -491,7 +491,7 @@ impl World {
         if let Some(sender) = fixups.sender
             && let Ok(result @ 1..) = u64::try_from(registers.return_value())
         {
-            siginfo::virtualize_stored(&mut self.tasks, id, sender, result);
+            siginfo::virtualize_stored(self, id, sender, result);
         }
         if fixups.metadata && registers.return_value() == 0 {
             syscalls::rewrite_metadata(self, id);

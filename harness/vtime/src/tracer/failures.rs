@@ -9,6 +9,7 @@ use nix::sys::resource::{Resource, getrlimit};
 use super::state::Process;
 use crate::command::ExitStatus;
 use crate::failure::{Failure, HostFault, ProgramFault};
+use crate::model::signals::signal_bit;
 use crate::sys::fd::PIPE_BYTES;
 use crate::sys::launch::OPEN_FILES;
 
@@ -20,8 +21,8 @@ const FEW_THREADS: u64 = 1024;
 #[derive(Default)]
 pub(crate) struct Failures {
     first: OnceCell<Failure>,
-    /// Whether the kernel may send `SIGKILL`, as with `PR_SET_PDEATHSIG` or `RLIMIT_CPU`.
-    is_sigkill_requested: bool,
+    /// The set of signals that the kernel may send, as with `PR_SET_PDEATHSIG` or `RLIMIT_CPU`.
+    requested_signals: u64,
     /// Whether a program has set `RLIMIT_NPROC`.
     are_forks_limited: bool,
     /// Whether a program has set `RLIMIT_SIGPENDING`.
@@ -39,12 +40,14 @@ impl Failures {
 
     /// Records that a program has asked the kernel to send `signal` at a later event.
     pub(super) fn on_signal_requested(&mut self, signal: i32) {
-        self.is_sigkill_requested |= signal == libc::SIGKILL;
+        self.requested_signals |= signal_bit(signal);
     }
 
     /// Records that a program has set the limit of `resource`.
     pub(super) fn on_limit_set(&mut self, resource: u32) {
-        self.is_sigkill_requested |= matches!(resource, libc::RLIMIT_CPU | libc::RLIMIT_RTTIME);
+        if matches!(resource, libc::RLIMIT_CPU | libc::RLIMIT_RTTIME) {
+            self.on_signal_requested(libc::SIGKILL);
+        }
         self.are_forks_limited |= resource == libc::RLIMIT_NPROC;
         self.are_signals_limited |= resource == libc::RLIMIT_SIGPENDING;
         self.is_file_size_limited |= resource == libc::RLIMIT_FSIZE;
@@ -106,9 +109,26 @@ impl Failures {
 
     /// Records a failure of the machine if nothing in the run explains the exit of a process.
     pub(super) fn check_exit(&self, process: &Process, exit: ExitStatus) {
-        let is_explained = process.expects_sigkill || self.is_sigkill_requested;
-        if exit == ExitStatus::Signal(libc::SIGKILL) && !is_explained {
+        if exit == ExitStatus::Signal(libc::SIGKILL) && !self.is_explained(process, libc::SIGKILL) {
             self.record(HostFault::OutsideKill);
         }
+    }
+
+    /// Records a failure of the machine if nothing in the run explains a signal that affects
+    /// `process`. `code` is its `si_code`.
+    ///
+    /// The sender's ID in the signal cannot tell. A program can forge it, and in a PID namespace
+    /// it is 0 for the tracer as well as for any other process outside.
+    pub(super) fn check_signal(&self, process: &Process, signal: i32, code: i32) {
+        // The kernel sends these two in the name of a process whose write has failed.
+        let is_from_kill =
+            code == libc::SI_USER && !matches!(signal, libc::SIGPIPE | libc::SIGXFSZ);
+        if is_from_kill && !self.is_explained(process, signal) {
+            self.record(HostFault::OutsideSignal(signal));
+        }
+    }
+
+    fn is_explained(&self, process: &Process, signal: i32) -> bool {
+        (process.expected_signals | self.requested_signals) & signal_bit(signal) != 0
     }
 }

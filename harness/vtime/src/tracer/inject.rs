@@ -101,6 +101,9 @@ impl World {
             match self.next_stop(process, tid)? {
                 stop if stop == wanted => return Some(()),
                 Stop::Signal(signal) => {
+                    self.check_sender(process, tid, signal);
+                    // From here on, the tracer is its sender.
+                    self.expect_signal(process, signal);
                     self.thread_mut(id).signals.set_pending(signal);
                     resume(tid, 0);
                 }

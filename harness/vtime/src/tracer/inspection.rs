@@ -174,6 +174,7 @@ impl World {
             // Go omits the stack of a goroutine that runs on another thread.
             Runtime::Go => {
                 let pid = self.thread_process(id).tid;
+                self.expect_signal(process, libc::SIGABRT);
                 trace::tgkill(pid, self.thread(id).tid, libc::SIGABRT);
                 self.on_thread_signaled(id, libc::SIGABRT);
             }

@@ -71,7 +71,7 @@ impl World {
             posix_timers: BTreeMap::new(),
             aio: AioState::default(),
             next_timer_id: 0,
-            expects_sigkill: false,
+            expected_signals: 0,
             reaped_status: None,
             cpu_timers: TimerQueue::default(),
             exit_status: None,

@@ -286,8 +286,8 @@ pub(crate) struct Process {
     pub(crate) posix_timers: BTreeMap<i32, PosixTimer>,
     pub(crate) next_timer_id: i32,
     pub(crate) aio: AioState,
-    /// Whether the tracer or a program has sent `SIGKILL` to the process.
-    pub(crate) expects_sigkill: bool,
+    /// The set of signals that the tracer or a program has sent to the process.
+    pub(crate) expected_signals: u64,
     /// The status that the kernel has reported for the leader. The exit may not be handled yet.
     pub(crate) reaped_status: Option<ExitStatus>,
     /// Exit status, kept from the time the process exits until its parent reaps it.

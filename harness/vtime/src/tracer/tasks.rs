@@ -7,6 +7,7 @@ use crate::arch;
 use crate::model::footprint::{ENTRY_BYTES, Footprint, total_bytes};
 use crate::model::ids::PidMap;
 use crate::model::scheduler::ThreadName;
+use crate::model::signals::signal_bit;
 use crate::sys::trace;
 
 /// The table of processes and threads. It keeps them consistent with their virtual IDs.
@@ -213,7 +214,9 @@ impl Tasks {
     pub(crate) fn send_sigkill(&mut self, id: ProcessId) {
         let was_dying = self.is_dying(id);
         let process = self.process_mut(id);
-        process.expects_sigkill |= !was_dying;
+        if !was_dying {
+            process.expected_signals |= signal_bit(libc::SIGKILL);
+        }
 
         // The ID of a reaped process may already belong to another one.
         if process.reaped_status.is_none() {

@@ -13,11 +13,14 @@ use super::state::{ProcessId, ResumeAction, ThreadId, WaitReason};
 use super::syscalls::{blocked, unsupported};
 use crate::arch;
 use crate::memory::TraceeMemory;
-use crate::model::signals::{BlockedCallKind, SignalEffect, signal_bit};
-use crate::sys::trace;
+use crate::model::signals::{BlockedCallKind, SignalAction, SignalEffect, signal_bit};
+use crate::sys::trace::{self, Tid};
 
 /// The numbers of all signals, including the real-time ones.
 pub(super) const ALL_SIGNALS: RangeInclusive<i32> = 1..=64;
+
+/// The signals that would stop a process. The tracer discards them.
+const STOP_SIGNALS: [i32; 4] = [libc::SIGSTOP, libc::SIGTSTP, libc::SIGTTIN, libc::SIGTTOU];
 
 impl World {
     /// Handles a signal-delivery stop of the running thread.
@@ -51,10 +54,7 @@ impl World {
             }
         }
 
-        if matches!(
-            signal,
-            libc::SIGSTOP | libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU
-        ) {
+        if STOP_SIGNALS.contains(&signal) {
             let node = self.node_index(id);
             self.diagnostics
                 .record_nondeterminism(Some(node), "sent a stop signal, which was ignored");
@@ -63,6 +63,7 @@ impl World {
         }
 
         let tid = self.thread(id).tid;
+        self.check_sender(self.thread(id).process, tid, signal);
         siginfo::virtualize_current(&mut self.tasks, id);
         tracing::trace!(
             node = self.node_index(id),
@@ -79,6 +80,29 @@ impl World {
                 .on_delivery(signal);
             self.thread_mut(id).signals.set_pending(signal);
             self.resume_thread(id);
+        }
+    }
+
+    /// Records that the tracer or a program sends `signal` to `process`.
+    pub(crate) fn expect_signal(&mut self, process: ProcessId, signal: i32) {
+        self.tasks.process_mut(process).expected_signals |= signal_bit(signal);
+    }
+
+    /// Ends the run if the signal with which the thread `tid` has stopped comes from outside. One
+    /// without an effect does no harm, such as the `SIGCONT` with which a scheduler resumes a job.
+    pub(super) fn check_sender(&self, process: ProcessId, tid: Tid, signal: i32) {
+        let process = self.tasks.process(process);
+        let has_effect = match process.signal_actions.get(signal) {
+            SignalAction::Default => !routing::IGNORED_BY_DEFAULT.contains(&signal),
+            SignalAction::Ignore => false,
+            SignalAction::Handler { .. } => true,
+        };
+        if has_effect
+            && !STOP_SIGNALS.contains(&signal)
+            && let Some(info) = trace::signal_info(tid)
+        {
+            self.failures
+                .check_signal(process, signal, siginfo::code(&info));
         }
     }
 
@@ -114,6 +138,7 @@ impl World {
 
         let tid = self.tasks.process(process).tid;
         let receiver = routing::choose_signal_receiver(&self.tasks, process, signal);
+        self.expect_signal(process, signal);
         match receiver {
             Some(to) => trace::tgkill(tid, self.thread(to).tid, signal),
             None => trace::kill(tid, signal),
@@ -157,6 +182,7 @@ impl World {
 
         let receiver = routing::choose_timer_receiver(&self.tasks, process, &config);
         let receiver_tid = receiver.map(|id| self.thread(id).tid);
+        self.expect_signal(process, config.signal);
         let result =
             trace::queue_timer_signal(tid, receiver_tid, config.signal, timer, config.value);
         if result == Err(Errno::EAGAIN) {
@@ -202,7 +228,7 @@ impl World {
     }
 
     fn on_sigkill(&mut self, process: ProcessId) {
-        self.tasks.process_mut(process).expects_sigkill = true;
+        self.expect_signal(process, libc::SIGKILL);
         self.reap(process);
     }
 

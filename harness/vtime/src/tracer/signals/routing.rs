@@ -8,6 +8,9 @@ use crate::tracer::state::{PosixTimer, ProcessId, ThreadId, ThreadState};
 use crate::tracer::syscalls::blocked;
 use crate::tracer::tasks::Tasks;
 
+pub(super) const IGNORED_BY_DEFAULT: [i32; 4] =
+    [libc::SIGCHLD, libc::SIGCONT, libc::SIGURG, libc::SIGWINCH];
+
 /// Chooses the thread that receives a process-directed signal, since the kernel would deliver
 /// it to whichever thread runs first. Returns `None` for `SIGKILL`, for a single-threaded
 /// process, or if all threads block the signal.
@@ -51,13 +54,12 @@ pub(super) fn choose_timer_receiver(
 }
 
 pub(crate) fn is_fatal_signal(tasks: &Tasks, id: ThreadId, signal: i32) -> bool {
-    let ignored = [libc::SIGCHLD, libc::SIGCONT, libc::SIGURG, libc::SIGWINCH];
     if signal == libc::SIGKILL {
         return true;
     }
 
     let action = tasks.thread_process(id).signal_actions.get(signal);
-    if action != SignalAction::Default || ignored.contains(&signal) {
+    if action != SignalAction::Default || IGNORED_BY_DEFAULT.contains(&signal) {
         return false;
     }
     // The recorded action is wrong if `sigaction` failed, or if processes share their handlers.

@@ -2,6 +2,7 @@
 
 use crate::memory::TraceeMemory;
 use crate::sys::trace::{self, SignalInfo};
+use crate::tracer::World;
 use crate::tracer::fields::{read_i32, write_i32};
 use crate::tracer::state::{SiginfoLocation, ThreadId};
 use crate::tracer::tasks::Tasks;
@@ -56,9 +57,9 @@ pub(super) fn virtualize_current(tasks: &mut Tasks, id: ThreadId) {
 
 /// Rewrites the signal information that the kernel has stored at `location` in the tracee's
 /// memory, replacing real values with virtual ones. `result` is the system call's return value,
-/// which for a signalfd is the number of bytes read.
+/// which for a signalfd is the number of bytes read. Ends the run if a signal comes from outside.
 pub(crate) fn virtualize_stored(
-    tasks: &mut Tasks,
+    world: &mut World,
     id: ThreadId,
     location: SiginfoLocation,
     result: u64,
@@ -68,11 +69,15 @@ pub(crate) fn virtualize_stored(
         SiginfoLocation::Signalfd(start) => (start, &SIGNALFD_SIGINFO, result / SIGINFO_BYTES),
     };
 
-    let memory = TraceeMemory(tasks.thread(id).tid);
+    let memory = TraceeMemory(world.thread(id).tid);
     for index in 0..count {
         let address = start + SIGINFO_BYTES * index;
         if let Some(mut info) = memory.read_array(address) {
-            virtualize(tasks, id, &mut info, layout);
+            let signal = read_i32(&info, SIGNAL_OFFSET);
+            world
+                .failures
+                .check_signal(world.thread_process(id), signal, code(&info));
+            virtualize(&mut world.tasks, id, &mut info, layout);
             memory.write(address, &info);
         }
     }

@@ -120,6 +120,7 @@ fn signal_process(world: &mut World, call: &Syscall, target: ProcessId) -> Sysca
         None => (call.number, [pid, number, info, 0, 0, 0]),
     };
 
+    world.expect_signal(target, signal);
     let result = send(world, call, syscall, args);
     if result == Some(0) && signal != 0 {
         world.on_signal_sent(target, receiver, signal);
@@ -150,6 +151,7 @@ fn signal_thread(world: &mut World, call: &Syscall, index: usize) -> SyscallActi
         return SyscallAction::Return(0);
     }
 
+    world.expect_signal(world.thread(target).process, signal);
     let result = send(world, call, call.number, args);
     if result == Some(0) && signal != 0 {
         world.on_thread_signaled(target, signal);
@@ -180,6 +182,7 @@ pub(super) fn pidfd_send_signal(world: &mut World, call: &Syscall) -> SyscallAct
         world.signal_process(target, signal);
         return SyscallAction::Return(0);
     }
+    world.expect_signal(target, signal);
     let result = send(world, call, call.number, call.args);
     if result == Some(0) && signal != 0 {
         world.on_process_signaled(target, signal);
