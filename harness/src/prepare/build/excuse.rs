@@ -4,10 +4,12 @@ use results::quote::escape_and_truncate_middle;
 use workloads::event::BuildFailure;
 
 use super::error::{CommandError, CommandFailure};
-use crate::program::diagnose::{Lack, is_kill};
+use crate::program::diagnose::{Lack, is_kill, is_termination};
 
 /// Maximum length of the quoted output of a download. It leaves room for the advice.
 const MAX_CAUSE_CHARS: usize = 220;
+
+const TERMINATED: &str = "the build was ended by a signal, possibly from a job scheduler";
 
 /// Returns a description of a failed build if the machine may be the cause. The build controls its
 /// `output`, so this is never certain.
@@ -31,12 +33,16 @@ pub(crate) fn find_excuse(error: &CommandError, output: &str) -> Option<String> 
         ));
     }
 
-    let was_killed = matches!(
-        error.failure,
-        CommandFailure::Failed(BuildFailure::Exited(status)) if is_kill(status)
-    );
-    if was_killed {
-        return Some("the build was killed, possibly for lack of memory".to_owned());
+    if let CommandFailure::Failed(BuildFailure::Exited(status)) = error.failure {
+        if is_kill(status) {
+            return Some("the build was killed, possibly for lack of memory".to_owned());
+        }
+        if is_termination(status) {
+            return Some(TERMINATED.to_owned());
+        }
+    }
+    if let Some(line) = Lack::Time.find_in(output) {
+        return Some(format!("{TERMINATED}: {line}"));
     }
 
     if let Some(line) = Lack::Network.find_in(output) {

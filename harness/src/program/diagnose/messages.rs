@@ -32,6 +32,8 @@ pub(crate) enum Lack {
     Network,
     /// Memory or writable disk space, during a build.
     Space,
+    /// The time to finish, because a signal has ended a part of a build.
+    Time,
     /// A tool or a library, or a newer version of it, during a build.
     Toolchain,
     /// A compiler that accepts the code of a dependency.

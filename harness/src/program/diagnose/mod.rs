@@ -22,6 +22,6 @@ pub(crate) use messages::Lack;
 pub(crate) use sanitizers::SanitizerParser;
 pub(crate) use stack_dump::{find_waiting_line, parse_stack_dump};
 pub use stack_trace::{CrashInfo, summarize_exit};
-pub(crate) use stop_reason::is_kill;
+pub(crate) use stop_reason::{is_kill, is_termination};
 pub(crate) use test_results::{RunnerOutput, TestRecords, may_be_test_result};
 pub(crate) use uncaught::UncaughtParser;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use nix::libc::SIGKILL;
+use nix::libc::{SIGHUP, SIGINT, SIGKILL, SIGTERM};
 use results::document::StopReason;
 use results::quote::escape_and_truncate_end;
 use workloads::event::{ExitStatus, StartError};
@@ -100,9 +100,15 @@ pub(crate) fn detect_full_disk(dir: &Path) -> Option<StopReason> {
 
 /// Returns whether SIGKILL ended a process, or the last command of a shell.
 pub(crate) fn is_kill(status: ExitStatus) -> bool {
-    const SHELL_CODE: i32 = 128 + SIGKILL;
-    matches!(
-        status,
-        ExitStatus::Signal(SIGKILL) | ExitStatus::Code(SHELL_CODE)
-    )
+    is_ended_by(status, SIGKILL)
+}
+
+/// Like [`is_kill`], for the signals that also interrupt Splitbrain.
+pub(crate) fn is_termination(status: ExitStatus) -> bool {
+    let signals = [SIGHUP, SIGINT, SIGTERM];
+    signals.iter().any(|&signal| is_ended_by(status, signal))
+}
+
+fn is_ended_by(status: ExitStatus, signal: i32) -> bool {
+    status == ExitStatus::Signal(signal) || status == ExitStatus::Code(128 + signal)
 }
