@@ -7,6 +7,8 @@ mod applications;
 mod caches;
 mod campaigns;
 mod cli {
+    #[cfg(target_os = "linux")]
+    mod job_signals;
     mod logging;
     mod node;
     mod programs;

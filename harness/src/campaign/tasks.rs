@@ -225,8 +225,8 @@ impl RunTask {
         }
     }
 
-    /// Executes the run in `dir`, or reuses the verdict of a run that finished there before the
-    /// campaign was killed.
+    /// Executes the run in `dir`, or reuses the verdict of a run that passed there before the
+    /// campaign was stopped. The signal that stopped it may be the cause of any other verdict.
     fn run_or_reuse(
         &self,
         dir: &Path,
@@ -234,9 +234,7 @@ impl RunTask {
     ) -> Result<VerdictDocument, FatalError> {
         if !lookup::is_symlink(dir)
             && let Ok(earlier) = read_verdict(dir)
-            && !earlier.is_interrupted()
-            && !earlier.is_worth_retrying()
-            && earlier.circumstances.error.is_none()
+            && earlier.verdict == Verdict::Valid
         {
             return Ok(earlier);
         }

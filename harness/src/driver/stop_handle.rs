@@ -17,6 +17,15 @@ impl StopHandle<'_> {
         self.record(cause);
     }
 
+    /// Records a stop request that has arrived as the run ended. A signal to all processes of a
+    /// job may be why it ended. A failure of the machine stays, because it voids more of the run.
+    pub(crate) async fn record_late_request(&mut self) {
+        let is_void = matches!(self.reason, Some(StopReason::HostFailure(_)));
+        if !is_void && let Some(reason) = self.cancellation.take_request().await {
+            self.record(reason);
+        }
+    }
+
     /// Returns whether the recorded reason is an interrupt.
     pub(crate) fn is_interrupted(&self) -> bool {
         self.reason.as_ref().is_some_and(StopReason::is_interrupt)

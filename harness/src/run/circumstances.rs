@@ -2,7 +2,7 @@
 
 use checker::Verdict;
 use checker::report::{AnomalyKind, CheckResult};
-use engine::EngineOutcome;
+use engine::{EngineOutcome, Setup};
 use nix::libc::SIGXFSZ;
 use results::document::{Circumstances, StopReason};
 use vtime::Impact;
@@ -36,8 +36,12 @@ impl EndedRun<'_> {
     /// Returns the circumstances of the run, given the reason for which its driver stopped it.
     pub(super) fn circumstances(&self, stop_reason: Option<StopReason>) -> Circumstances {
         let engine_limit = self.outcome.exceeded_limit.clone().map(StopReason::Limit);
+        let is_interrupted = stop_reason.as_ref().is_some_and(StopReason::is_interrupt);
+        // Builds are not traced.
+        let has_failed_build = matches!(self.spec.setup, Setup::Failed(_));
         let mut circumstances = Circumstances {
             stop_reason,
+            may_share_signal: is_interrupted && (has_failed_build || !self.is_traced()),
             cut_short: self.outcome.report.was_cut_short,
             ..Circumstances::default()
         };

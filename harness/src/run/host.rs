@@ -111,8 +111,10 @@ impl Host {
                 sandbox::transfer_files(&spec.nodes_dir.canonicalize()?, user, 0)?;
             }
 
-            let is_interrupted = stop.reason.as_ref().is_some_and(StopReason::is_interrupt);
-            if !is_interrupted && let Err(error) = lookup::check() {
+            stop.record_late_request().await;
+            if !stop.is_interrupted()
+                && let Err(error) = lookup::check()
+            {
                 *stop.reason = Some(StopReason::HostFailure(error.to_string()));
             }
             result

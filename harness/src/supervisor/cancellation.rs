@@ -125,6 +125,13 @@ impl Cancellation {
         });
     }
 
+    /// Returns the reason for a stop request that has already been made, if there is one.
+    pub(crate) async fn take_request(&mut self) -> Option<StopReason> {
+        deliver_signals().await;
+        let reason = self.requests.try_recv().ok()?;
+        Some(StopReason::Interrupt(reason.to_string()))
+    }
+
     /// Waits until the run must stop, and returns the reason. Never completes if there is no
     /// deadline and no request arrives.
     pub async fn cancelled(&mut self) -> StopReason {
@@ -156,6 +163,13 @@ impl Cancellation {
             }
         }
     }
+}
+
+/// Lets the runtime turn the signals that this process has received into stop requests.
+pub(crate) async fn deliver_signals() {
+    // Yield twice: once to poll for signals, and once to run the task that handles them.
+    tokio::task::yield_now().await;
+    tokio::task::yield_now().await;
 }
 
 #[cfg(test)]

@@ -31,7 +31,7 @@ use tokio::runtime::Runtime;
 use crate::error::FatalError;
 use crate::program::Settings;
 use crate::program::sandbox_policy::{Trust, WorkerAccess};
-use crate::supervisor::cancellation::{Cancellation, RunLimits};
+use crate::supervisor::cancellation::{Cancellation, RunLimits, deliver_signals};
 pub(crate) use confinement::WorkerLimit;
 use interrupt::InterruptListener;
 pub(crate) use limit_flags::LimitFlags;
@@ -102,7 +102,17 @@ pub(crate) trait Batch {
     /// Is called before [`Self::on_finish`] if a disk was nearly full while a confined task ran.
     fn on_low_disk(&mut self, _tag: &Self::Tag) {}
 
-    /// Records a result. Is not called for a task that a signal stopped.
+    /// Receives a result that arrives after a signal. It must not be kept, because the signal may
+    /// have reached the programs of the task too.
+    fn on_interrupt(
+        &mut self,
+        _tag: Self::Tag,
+        _output: <Self::Task as Task>::Output,
+    ) -> Result<(), FatalError> {
+        Ok(())
+    }
+
+    /// Records a result. Is not called after a signal.
     fn on_finish(
         &mut self,
         tag: Self::Tag,
@@ -159,6 +169,7 @@ impl Executor {
 
     /// Returns the exit code for the last signal received, if any.
     pub(crate) fn signal_exit(&self) -> Option<Exit> {
+        self.runtime.block_on(deliver_signals());
         self.interrupts.exit_code()
     }
 
@@ -221,8 +232,10 @@ impl Executor {
             if has_lacked_space {
                 batch.on_low_disk(&tag);
             }
-            if result.is_ok() || self.signal_exit().is_none() {
+            if self.signal_exit().is_none() {
                 batch.on_finish(tag, result)?;
+            } else if let Ok(output) = result {
+                batch.on_interrupt(tag, output)?;
             }
         }
     }

@@ -13,6 +13,10 @@ pub struct Circumstances {
     /// The signal, limit or failure of the machine that spoiled the run, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stop_reason: Option<StopReason>,
+    /// Whether the signal that interrupted the run may have reached its programs too. Only the
+    /// tracer can rule that out.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub may_share_signal: bool,
     /// Whether the run ended before its plan did, for example at its first violation.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub cut_short: bool,

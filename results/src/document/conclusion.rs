@@ -84,6 +84,11 @@ fn find_excuse<'a>(check: &CheckResult, circumstances: &'a Circumstances) -> Opt
         Some(StopReason::HostOrProgram(suspicion)) if has_only(is_failure_to_work) => {
             Some(suspicion)
         }
+        Some(StopReason::Interrupt(signal))
+            if circumstances.may_share_signal && has_only(is_failure_to_work) =>
+        {
+            Some(signal)
+        }
         _ if has_only(can_follow_refusal) => circumstances.refusals.first(),
         _ => None,
     }
@@ -146,14 +151,8 @@ mod tests {
 
     use super::*;
 
-    #[test]
-    fn circumstances_withdraw_only_what_they_explain() {
-        let text = || "cause".to_owned();
-        let none = Circumstances::default;
-        let stopped = |reason| Circumstances {
-            stop_reason: Some(reason),
-            ..none()
-        };
+    /// Returns the verdicts of a passed check and of four failed ones.
+    fn verdicts(circumstances: &Circumstances) -> String {
         let failed = |kind| CheckResult::from_anomaly("check", Anomaly::new(kind, "anomaly"));
         let checks = [
             checker::testing::passed_check("check", "passed"),
@@ -163,11 +162,39 @@ mod tests {
             failed(AnomalyKind::EchoMismatch),
         ];
 
+        let mut labels = Vec::new();
+        for check in &checks {
+            let conclusion = conclude(vec![check.clone()], circumstances);
+            assert_eq!(
+                conclude(conclusion.checks.clone(), circumstances),
+                conclusion
+            );
+            labels.push(conclusion.verdict.label());
+        }
+        labels.join(" ")
+    }
+
+    #[test]
+    fn circumstances_withdraw_only_what_they_explain() {
+        let text = || "cause".to_owned();
+        let none = Circumstances::default;
+        let stopped = |reason| Circumstances {
+            stop_reason: Some(reason),
+            ..none()
+        };
+
         for (circumstances, expected) in [
             (none(), "PASS FAIL FAIL FAIL FAIL"),
             (
                 stopped(StopReason::Interrupt(text())),
                 "UNKNOWN FAIL FAIL FAIL FAIL",
+            ),
+            (
+                Circumstances {
+                    may_share_signal: true,
+                    ..stopped(StopReason::Interrupt(text()))
+                },
+                "UNKNOWN UNKNOWN FAIL FAIL FAIL",
             ),
             (
                 stopped(StopReason::Limit(text())),
@@ -207,16 +234,7 @@ mod tests {
                 "UNKNOWN FAIL FAIL FAIL FAIL",
             ),
         ] {
-            let mut labels = Vec::new();
-            for check in &checks {
-                let conclusion = conclude(vec![check.clone()], &circumstances);
-                assert_eq!(
-                    conclude(conclusion.checks.clone(), &circumstances),
-                    conclusion
-                );
-                labels.push(conclusion.verdict.label());
-            }
-            assert_eq!(labels.join(" "), expected, "{circumstances:?}");
+            assert_eq!(verdicts(&circumstances), expected, "{circumstances:?}");
         }
     }
 }

@@ -28,6 +28,7 @@ pub(crate) enum GivenProgram {
 
 impl Subject for GivenProgram {
     const KIND: &'static str = "program";
+    const IS_RESUMABLE: bool = false;
 
     async fn prepare<S: SuiteSource>(
         task: &GradeTask<S, Self>,

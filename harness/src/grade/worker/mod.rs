@@ -59,6 +59,8 @@ pub(crate) struct Prepared {
 pub(crate) trait Subject: Clone + Serialize + DeserializeOwned {
     /// The name by which a worker recognizes the type of its task.
     const KIND: &'static str;
+    /// Whether a later command keeps the grade unless it is interrupted.
+    const IS_RESUMABLE: bool = true;
 
     /// Removes what an earlier attempt has written for the items with these IDs. Runs in the
     /// parent.
@@ -137,7 +139,10 @@ impl<S: SuiteSource, P: Subject> Task for GradeTask<S, P> {
         if self.trust == Trust::Submission {
             os::set_inherited_mark();
         }
-        self.grade(executor)
+        let mut grade = self.grade(executor)?;
+        // The signal may have reached a build or a program first.
+        grade.interrupted |= P::IS_RESUMABLE && executor.signal_exit().is_some();
+        Ok(grade)
     }
 }
 

@@ -158,6 +158,11 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
         self.has_lacked_space[index] = true;
     }
 
+    fn on_interrupt(&mut self, index: usize, mut grade: GradeDocument) -> Result<(), FatalError> {
+        grade.interrupted |= P::IS_RESUMABLE;
+        self.listener.on_grade(index, grade)
+    }
+
     fn on_finish(
         &mut self,
         index: usize,
@@ -165,6 +170,12 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
     ) -> Result<(), FatalError> {
         let current_step = self.current_steps[index].take();
         let grade = match (result, current_step) {
+            // Only the worker has got a signal, which may have spoiled any of its steps.
+            (Ok(grade), _) if grade.interrupted && !self.is_retrying => {
+                self.tasks[index].steps.clear();
+                self.retry_later(index);
+                return Ok(());
+            }
             (Ok(grade), _) => grade,
             (Err(error), Some(step)) => {
                 // The files are incomplete, and may be what has reached the limit.
