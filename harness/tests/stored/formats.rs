@@ -123,7 +123,10 @@ fn log_check_list_and_compare_show_the_stored_facts() {
         }
         assert_has_facts(&now, &then, &["time_ms"], commit);
 
-        let then = parse(&read_fact(&env, "compare.json"));
+        // Each version decides by itself whether two failures are the same.
+        let mut then = parse(&read_fact(&env, "compare.json"));
+        let changes = then["changes"].as_array_mut().expect("a list of changes");
+        changes.retain(|change| change["change"] != "other");
         let now = run_json("report --compare stored/grade stored/class/submissions/bob.py").json();
         assert_has_facts(&now, &then, &[], commit);
         for kind in RUNS.iter().chain(&BATCHES) {

@@ -71,6 +71,8 @@ pub(crate) struct GradeArgs {
     stray_program: Option<String>,
 
     /// Run only this item (repeatable).
+    ///
+    /// If the result directory already has a grade, its other items stay.
     #[arg(long, value_name = "ID")]
     pub(crate) item: Vec<String>,
 
@@ -301,7 +303,7 @@ fn grade_program(
         RunDir::update_latest_link(Path::new(DEFAULT_STORE_DIR), Path::new(&run.run_dir));
     }
 
-    let is_interrupted = document.interrupted;
+    let is_interrupted = document.interrupted || executor.signal_exit().is_some();
     let outcome = CommandOutcome {
         dir: dir.clone(),
         document: ResultDocument::Grade(document),

@@ -11,6 +11,7 @@ use crate::grade::Finder;
 use crate::grade::layout::{SubmissionLayout, check_files};
 use crate::prepare::{Recipe, Workspace};
 use crate::program::Settings;
+use crate::program::sandbox_policy::ScratchDir;
 
 /// The plan for one submission, or for one of its items. Paths are relative to the submission's top
 /// directory.
@@ -38,7 +39,7 @@ pub(super) fn plan_all(
 ) -> io::Result<Vec<SubmissionPlan>> {
     let mut plans = Vec::new();
     for entry in roster {
-        let dir = tempfile::tempdir()?;
+        let dir = ScratchDir::create(settings)?;
         match Workspace::stage(&entry.uploads, dir.path(), &layout.expected, settings) {
             Ok(workspace) => plans.extend(plan_submission(&workspace, entry, layout, suite)),
             Err(error) => plans.push(SubmissionPlan {

@@ -18,6 +18,7 @@ use crate::os::list_dir;
 use crate::prepare::scenario::add_scenario;
 use crate::prepare::{Export, add_given_program, custom_model, is_archive};
 use crate::program::fingerprint::Fingerprint;
+use crate::program::sandbox_policy::ScratchDir;
 use crate::program::{Program, Settings};
 use crate::run::store::DEFAULT_STORE_DIR;
 use crate::workers::LimitFlags;
@@ -48,7 +49,7 @@ impl<S: SuiteSource> ClassRequest<S> {
     /// Returns what would run for each submission, without building or running anything.
     pub(crate) fn dry_run(&self, settings: &Settings) -> Result<Vec<SubmissionPlan>, FatalError> {
         let (layout, _) = self.validate(settings)?;
-        let scratch = tempfile::tempdir()?;
+        let scratch = ScratchDir::create(settings)?;
         // Report missing submissions with the same error as a real run.
         self.location()?;
         let roster = self.load_roster(scratch.path(), &layout)?;
