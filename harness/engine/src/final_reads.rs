@@ -27,12 +27,12 @@ const INITIAL_TASK_BACKOFF_NS: TimeNs = 500 * NS_PER_MS;
 /// Limit on the doublings of the delay, which keeps it from overflowing.
 const MAX_BACKOFF_DOUBLINGS: u32 = 8;
 
-/// The progress of one pass of final reads, which consists of one or more rounds.
+/// The progress of one pass of final reads, which consists of one or more steps.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct FinalPass {
     /// The position of the pass, from 0.
     pass: u32,
-    pub(super) round: u32,
+    pub(super) step: u32,
     /// The time at which the pass was due.
     start_ns: TimeNs,
     /// The time from which `recovery` counts.
@@ -98,7 +98,7 @@ impl Engine<'_> {
         recovery_ns.min(SILENCE_NS)
     }
 
-    /// Runs the final tasks once the clients are idle, and then starts the next round of reads.
+    /// Runs the final tasks once the clients are idle, and then starts the next step of reads.
     pub(super) fn advance_final_pass(&mut self, pass: FinalPass) -> Option<Phase> {
         if !self.all_clients_idle() {
             return None;
@@ -110,17 +110,17 @@ impl Engine<'_> {
             return None;
         }
 
-        Some(self.start_next_round(pass))
+        Some(self.start_next_step(pass))
     }
 
-    /// Invokes the next round of final reads. A round without operations ends the pass.
-    fn start_next_round(&mut self, pass: FinalPass) -> Phase {
+    /// Invokes the next step of final reads. A step without operations ends the pass.
+    fn start_next_step(&mut self, pass: FinalPass) -> Phase {
         debug_assert!(
             self.nemesis.active().all(PlannedFault::outlasts_main_phase),
             "a fault is active during final reads"
         );
 
-        if pass.round == 0 {
+        if pass.step == 0 {
             self.clients.start_final_pass();
         }
 
@@ -128,12 +128,12 @@ impl Engine<'_> {
         for client in self.clients.ids() {
             has_ops |=
                 self.clients
-                    .invoke_final(&mut self.cx, &self.nodes, client, pass.pass, pass.round);
+                    .invoke_final(&mut self.cx, &self.nodes, client, pass.pass, pass.step);
             self.apply_client_actions();
         }
         if has_ops {
             return Phase::Final(FinalPass {
-                round: pass.round + 1,
+                step: pass.step + 1,
                 ..pass
             });
         }
@@ -141,7 +141,7 @@ impl Engine<'_> {
     }
 
     fn phase_after_pass(&mut self, pass: FinalPass) -> Phase {
-        let had_reads = pass.round > 0;
+        let had_reads = pass.step > 0;
         let has_converged =
             !had_reads || (self.clients.is_final_pass_answered() && self.cx.checks.has_converged());
         let is_settled =
@@ -154,7 +154,7 @@ impl Engine<'_> {
                 .max(self.cx.now_ns);
             let next = FinalPass {
                 pass: pass.pass + 1,
-                round: 0,
+                step: 0,
                 start_ns: at_ns,
                 ..pass
             };
@@ -210,7 +210,7 @@ impl Engine<'_> {
             return self.phase_after_final_reads();
         }
 
-        let pass = FinalPass { round: 0, ..pass };
+        let pass = FinalPass { step: 0, ..pass };
         if self.plan.options.liveness == Some(Liveness::Any) {
             Phase::Write(FinalWrites::new(pass, self.cx.now_ns))
         } else {
@@ -218,7 +218,7 @@ impl Engine<'_> {
         }
     }
 
-    /// Invokes the next round of the last updates once the clients are idle.
+    /// Invokes the next step of the last updates once the clients are idle.
     pub(super) fn advance_updates(&mut self, pass: FinalPass) -> Option<Phase> {
         if !self.all_clients_idle() {
             return None;
@@ -226,14 +226,14 @@ impl Engine<'_> {
 
         let has_ops = self
             .clients
-            .invoke_updates(&mut self.cx, &self.nodes, pass.round);
+            .invoke_updates(&mut self.cx, &self.nodes, pass.step);
         self.apply_client_actions();
         let next = if has_ops {
             Phase::Update(FinalPass {
-                round: pass.round + 1,
+                step: pass.step + 1,
                 ..pass
             })
-        } else if pass.round == 0 && !pass.has_unread_writes {
+        } else if pass.step == 0 && !pass.has_unread_writes {
             self.phase_after_final_reads()
         } else {
             self.start_recovery_period(FinalPass {

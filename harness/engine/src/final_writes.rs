@@ -12,7 +12,7 @@ use super::phases::Phase;
 use super::recorder::ProblemDetails;
 use super::{Engine, NS_PER_MS, TimeNs};
 
-/// The time between two rounds of writes.
+/// The time between two steps of writes.
 const RETRY_INTERVAL_NS: TimeNs = 500 * NS_PER_MS;
 /// Maximum number of characters that are quoted from an error.
 const MAX_ERROR_CHARS: usize = 200;
@@ -22,10 +22,10 @@ const MAX_ERROR_CHARS: usize = 200;
 pub(super) struct FinalWrites {
     /// The pass of reads that they follow.
     pass: FinalPass,
-    /// The number of rounds so far.
-    rounds: u32,
+    /// The number of steps so far.
+    steps: u32,
     start_ns: TimeNs,
-    /// The earliest time of the next round.
+    /// The earliest time of the next step.
     pub(super) next_ns: TimeNs,
 }
 
@@ -33,7 +33,7 @@ impl FinalWrites {
     pub(super) fn new(pass: FinalPass, now_ns: TimeNs) -> Self {
         Self {
             pass,
-            rounds: 0,
+            steps: 0,
             start_ns: now_ns,
             next_ns: now_ns,
         }
@@ -41,12 +41,12 @@ impl FinalWrites {
 }
 
 impl Engine<'_> {
-    /// Invokes the next round of writes when it is due, or returns the phase after them.
+    /// Invokes the next step of writes when it is due, or returns the phase after them.
     pub(super) fn advance_writes(&mut self, writes: FinalWrites) -> Option<Phase> {
         if !self.all_clients_idle() {
             return None;
         }
-        if writes.rounds > 0 && self.clients.has_served_write() {
+        if writes.steps > 0 && self.clients.has_served_write() {
             return Some(Phase::Update(writes.pass.after_writes()));
         }
         if self.cx.now_ns < writes.next_ns {
@@ -54,7 +54,7 @@ impl Engine<'_> {
         }
 
         let elapsed_ns = self.cx.now_ns - writes.start_ns;
-        if writes.rounds > 0 && elapsed_ns > self.recovery_ns() {
+        if writes.steps > 0 && elapsed_ns > self.recovery_ns() {
             self.report_refused_writes(elapsed_ns);
             return Some(Phase::Update(writes.pass.after_writes()));
         }
@@ -65,7 +65,7 @@ impl Engine<'_> {
             return Some(Phase::Update(writes.pass));
         }
         Some(Phase::Write(FinalWrites {
-            rounds: writes.rounds + 1,
+            steps: writes.steps + 1,
             next_ns: self.cx.now_ns + RETRY_INTERVAL_NS,
             ..writes
         }))

@@ -33,7 +33,7 @@ pub(super) enum Phase {
     },
     /// All faults are healed. Pending operations complete and restarted nodes become ready.
     Recovery,
-    /// Clients perform the final reads, in rounds.
+    /// Clients perform the final reads, in steps.
     Final(FinalPass),
     /// A delay before the next final pass, to give the replicas time to converge.
     Wait {
@@ -51,7 +51,7 @@ pub(super) enum Phase {
     },
     /// Clients write until one succeeds.
     Write(FinalWrites),
-    /// The replicas have converged after this pass. Clients send the last updates, in rounds.
+    /// The replicas have converged after this pass. Clients send the last updates, in steps.
     Update(FinalPass),
     /// Some processes get SIGTERM. The final tasks then run once, instead of with the final reads.
     Shutdown,
@@ -343,7 +343,7 @@ impl Engine<'_> {
                 }
                 self.end_run(self.cx.abort_reason.unwrap_or(EndReason::Complete));
             }
-            Phase::Final(pass) if pass.round == 0 => self.repeat_final_tasks(),
+            Phase::Final(pass) if pass.step == 0 => self.repeat_final_tasks(),
             Phase::Boot | Phase::Final(_) | Phase::Update(_) => {}
         }
     }

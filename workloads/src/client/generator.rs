@@ -177,26 +177,26 @@ pub trait Generator: Send {
         Err(ScriptError::Unsupported)
     }
 
-    /// Returns a client's operation for one round of the final phase, which starts after all faults
+    /// Returns a client's operation for one step of the final phase, which starts after all faults
     /// are healed.
     ///
-    /// The final phase consists of passes, and each pass of rounds. All clients finish a round
-    /// before the next one starts. A pass ends with the first round in which no client has an
+    /// The final phase consists of passes, and each pass of steps. All clients finish a step
+    /// before the next one starts. A pass ends with the first step in which no client has an
     /// operation.
     fn next_final_op(
         &mut self,
         pass: u32,
-        round: u32,
+        step: u32,
         process: ClientContext,
     ) -> Option<GeneratedOp> {
-        let _ = (pass, round, process);
+        let _ = (pass, step, process);
         None
     }
 
-    /// Returns a client's update for one round after the final reads have shown convergence. The
-    /// first round without updates ends them. If there were any, the nodes must converge again.
-    fn next_final_update(&mut self, round: u32, process: ClientContext) -> Option<GeneratedOp> {
-        let _ = (round, process);
+    /// Returns a client's update for one step after the final reads have shown convergence. The
+    /// first step without updates ends them. If there were any, the nodes must converge again.
+    fn next_final_update(&mut self, step: u32, process: ClientContext) -> Option<GeneratedOp> {
+        let _ = (step, process);
         None
     }
 

@@ -5,5 +5,5 @@ pub mod http;
 pub(crate) mod key_pool;
 pub(crate) mod operations;
 pub(crate) mod recorder;
-pub(crate) mod rounds;
+pub(crate) mod steps;
 pub(crate) mod values;

@@ -23,7 +23,7 @@ impl Clients<'_> {
         self.unanswered_final_ops == 0
     }
 
-    /// Invokes a client's operation of this pass and round. Returns false if it has none: its node
+    /// Invokes a client's operation of this pass and step. Returns false if it has none: its node
     /// is left broken, or it is dead after the first pass or after a disk fault.
     pub(crate) fn invoke_final(
         &mut self,
@@ -31,7 +31,7 @@ impl Clients<'_> {
         nodes: &[Node],
         client: ClientId,
         pass: u32,
-        round: u32,
+        step: u32,
     ) -> bool {
         let state = &mut self.all[client.0];
         // An adapter stays with its node, and the layout has put the first ones in this order.
@@ -47,15 +47,15 @@ impl Clients<'_> {
             return false;
         }
 
-        let Some(op) = self.next_final_op(cx, client, pass, round) else {
+        let Some(op) = self.next_final_op(cx, client, pass, step) else {
             return false;
         };
         self.invoke(cx, nodes, client, op, true);
         true
     }
 
-    /// Returns whether each pass starts with a round of updates. With `liveness`, a cluster may be
-    /// able to serve reads and still never commit again. Replicas that must converge get one round.
+    /// Returns whether each pass starts with a step of updates. With `liveness`, a cluster may be
+    /// able to serve reads and still never commit again. Replicas that must converge get one step.
     pub(crate) fn updates_in_every_pass(&self, cx: &Context<'_>) -> bool {
         cx.plan.options.needs_write_on_each_node() && !self.workload.converges_without_reads()
     }
@@ -65,25 +65,25 @@ impl Clients<'_> {
         cx: &Context<'_>,
         client: ClientId,
         pass: u32,
-        round: u32,
+        step: u32,
     ) -> Option<GeneratedOp> {
         let context = self.generator_context(cx, client);
         let has_updates = self.updates_in_every_pass(cx);
-        if has_updates && round == 0 {
+        if has_updates && step == 0 {
             return self.draw_update(cx, client);
         }
 
-        let read_round = if has_updates { round - 1 } else { round };
-        self.generator.next_final_op(pass, read_round, context)
+        let read_step = if has_updates { step - 1 } else { step };
+        self.generator.next_final_op(pass, read_step, context)
     }
 
-    /// Invokes one round of the updates that follow the first convergence. Returns false if no
+    /// Invokes one step of the updates that follow the first convergence. Returns false if no
     /// client has one.
     pub(crate) fn invoke_updates(
         &mut self,
         cx: &mut Context<'_>,
         nodes: &[Node],
-        round: u32,
+        step: u32,
     ) -> bool {
         // Replicas may converge once by luck, and then stop replicating.
         let tests_liveness =
@@ -91,11 +91,11 @@ impl Clients<'_> {
 
         let mut has_ops = false;
         for client in self.ids() {
-            let op = if tests_liveness && round == 0 {
+            let op = if tests_liveness && step == 0 {
                 self.draw_nonzero_update(cx, client)
             } else {
                 let context = self.generator_context(cx, client);
-                self.generator.next_final_update(round, context)
+                self.generator.next_final_update(step, context)
             };
             if let Some(op) = op {
                 self.invoke(cx, nodes, client, op, true);

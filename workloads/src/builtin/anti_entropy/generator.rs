@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 
 use super::tracker::parse_elements;
 use crate::client::generator::{ClientContext, GeneratedOp, Generator, RunSetup, ScriptError};
-use crate::client::rounds::{ClientQueues, RoundScheduler};
+use crate::client::steps::{ClientQueues, StepScheduler};
 use crate::client::values::ValueGenerator;
 use crate::random::RandomStream;
 
@@ -42,7 +42,7 @@ pub(super) struct AntiEntropyGenerator {
     /// The most recent digests of each node.
     digests: Vec<Vec<Value>>,
     fake_digest_count: u64,
-    rounds: RoundScheduler<FinalOp>,
+    steps: StepScheduler<FinalOp>,
     /// Whether nodes had exchanged any messages when the current pass of final operations started.
     nodes_communicate: bool,
     in_final_phase: bool,
@@ -85,7 +85,7 @@ impl AntiEntropyGenerator {
             known: vec![BTreeSet::new(); node_count],
             digests: vec![Vec::new(); node_count],
             fake_digest_count: 0,
-            rounds: RoundScheduler::default(),
+            steps: StepScheduler::default(),
             nodes_communicate: false,
             in_final_phase: false,
             has_probed: false,
@@ -308,18 +308,18 @@ impl Generator for AntiEntropyGenerator {
     fn next_final_op(
         &mut self,
         pass: u32,
-        round: u32,
+        step: u32,
         process: ClientContext,
     ) -> Option<GeneratedOp> {
-        if round == 0 && process.slot == 0 {
+        if step == 0 && process.slot == 0 {
             self.in_final_phase = true;
             self.nodes_communicate = process.nodes_communicate;
             self.final_states.clear();
         }
 
-        let mut rounds = std::mem::take(&mut self.rounds);
-        let next_op = rounds.next_op((pass, round), process.slot, |phase| self.next_phase(phase));
-        self.rounds = rounds;
+        let mut steps = std::mem::take(&mut self.steps);
+        let next_op = steps.next_op((pass, step), process.slot, |phase| self.next_phase(phase));
+        self.steps = steps;
         Some(match next_op? {
             FinalOp::List => sync_op(&self.next_fake_digest(), Some(&BTreeSet::new())),
             FinalOp::Push(list) => sync_op(&self.next_fake_digest(), Some(&list)),

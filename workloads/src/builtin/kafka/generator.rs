@@ -120,7 +120,7 @@ impl Generator for KafkaGenerator {
     fn next_final_op(
         &mut self,
         _pass: u32,
-        round: u32,
+        step: u32,
         process: ClientContext,
     ) -> Option<GeneratedOp> {
         if self.readers.is_empty() {
@@ -128,7 +128,7 @@ impl Generator for KafkaGenerator {
         }
 
         let reader = self.readers.get_mut(process.slot)?;
-        if round == 0 {
+        if step == 0 {
             reader.start_pass();
         }
         reader.next_op()

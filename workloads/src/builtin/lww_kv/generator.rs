@@ -11,7 +11,7 @@ use super::keys::{Keys, MAIN_PHASE_TIE_KEY_COUNT, TIE_KEY_COUNT};
 use super::pool::EntryPool;
 use crate::builtin::op_fields::key_str;
 use crate::client::generator::{ClientContext, GeneratedOp, Generator, RunSetup, ScriptError};
-use crate::client::rounds::{ClientQueues, RoundScheduler};
+use crate::client::steps::{ClientQueues, StepScheduler};
 use crate::client::values::ValueGenerator;
 use crate::random::RandomStream;
 
@@ -38,7 +38,7 @@ pub(super) struct LwwKvGenerator {
     tie_pairs: BTreeMap<usize, [Entry; 2]>,
     /// Number of merges sent for each `(tie index, node)` pair.
     tie_merge_counts: BTreeMap<(usize, usize), usize>,
-    rounds: RoundScheduler<FinalOp>,
+    steps: StepScheduler<FinalOp>,
     in_final_phase: bool,
     /// Whether nodes had exchanged any messages when the current final pass started.
     nodes_communicate: bool,
@@ -65,7 +65,7 @@ impl LwwKvGenerator {
             pool: EntryPool::default(),
             tie_pairs: BTreeMap::new(),
             tie_merge_counts: BTreeMap::new(),
-            rounds: RoundScheduler::default(),
+            steps: StepScheduler::default(),
             in_final_phase: false,
             nodes_communicate: false,
             final_reads: BTreeMap::new(),
@@ -295,26 +295,26 @@ impl Generator for LwwKvGenerator {
     fn next_final_op(
         &mut self,
         pass: u32,
-        round: u32,
+        step: u32,
         process: ClientContext,
     ) -> Option<GeneratedOp> {
         self.in_final_phase = true;
-        if round == 0 && process.slot == 0 {
+        if step == 0 && process.slot == 0 {
             self.final_reads.clear();
             self.nodes_communicate = process.nodes_communicate;
         }
 
-        let mut rounds = std::mem::take(&mut self.rounds);
-        let next_op = rounds.next_op((pass, round), process.slot, |phase| self.next_phase(phase));
-        self.rounds = rounds;
+        let mut steps = std::mem::take(&mut self.steps);
+        let next_op = steps.next_op((pass, step), process.slot, |phase| self.next_phase(phase));
+        self.steps = steps;
         Some(match next_op? {
             FinalOp::Read(key) => read_op(&key),
             FinalOp::Merge(entries) => merge_op(entries),
         })
     }
 
-    fn next_final_update(&mut self, round: u32, process: ClientContext) -> Option<GeneratedOp> {
-        if round > 0 || process.slot >= self.node_count || !self.scripted_keys.is_empty() {
+    fn next_final_update(&mut self, step: u32, process: ClientContext) -> Option<GeneratedOp> {
+        if step > 0 || process.slot >= self.node_count || !self.scripted_keys.is_empty() {
             return None;
         }
         self.simultaneous_tie_merge(process.slot)

@@ -125,7 +125,7 @@ impl Generator for TxnGenerator {
     fn next_final_op(
         &mut self,
         _pass: u32,
-        round: u32,
+        step: u32,
         process: ClientContext,
     ) -> Option<GeneratedOp> {
         if self.readers.is_empty() {
@@ -137,7 +137,7 @@ impl Generator for TxnGenerator {
         }
 
         let reader = self.readers.get_mut(process.slot)?;
-        if round == 0 {
+        if step == 0 {
             reader.is_waiting = false;
             // Another pass means that the nodes have not converged yet.
             if reader.unread.is_empty() {

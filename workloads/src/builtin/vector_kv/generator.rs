@@ -18,7 +18,7 @@ use crate::client::generator::{
     ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup, ScriptError,
     default_interpret_response,
 };
-use crate::client::rounds::RoundScheduler;
+use crate::client::steps::StepScheduler;
 use crate::client::values::ValueGenerator;
 use crate::random::{RandomStream, Seed};
 
@@ -33,7 +33,7 @@ pub(super) struct VectorKvGenerator {
     slots: Vec<ClientState>,
     values: ValueGenerator,
     /// The keys that each client has yet to read in the current final pass.
-    rounds: RoundScheduler<String>,
+    steps: StepScheduler<String>,
     final_random: RandomStream,
     is_final_phase: bool,
     /// The clocks that the current final pass last read, by key and node.
@@ -61,7 +61,7 @@ impl VectorKvGenerator {
             key_states: BTreeMap::new(),
             slots: (0..clients).map(|_| ClientState::default()).collect(),
             values: ValueGenerator::new(clients),
-            rounds: RoundScheduler::default(),
+            steps: StepScheduler::default(),
             // A fixed seed suffices, because any dominating clock resolves a key equally well.
             final_random: Seed(0).stream("vector-kv/final"),
             is_final_phase: false,
@@ -254,29 +254,29 @@ impl Generator for VectorKvGenerator {
     fn next_final_op(
         &mut self,
         pass: u32,
-        round: u32,
+        step: u32,
         process: ClientContext,
     ) -> Option<GeneratedOp> {
         self.is_final_phase = true;
-        if round == 0 && process.slot == 0 {
+        if step == 0 && process.slot == 0 {
             self.final_clocks.clear();
         }
 
-        let mut rounds = std::mem::take(&mut self.rounds);
-        let key = rounds.next_op((pass, round), process.slot, |phase| {
+        let mut steps = std::mem::take(&mut self.steps);
+        let key = steps.next_op((pass, step), process.slot, |phase| {
             let queues = (0..self.clients).map(|slot| self.final_keys(slot).into());
             (phase == 0).then(|| queues.collect())
         });
-        self.rounds = rounds;
+        self.steps = steps;
         Some(get_op(&key?))
     }
 
-    fn next_final_update(&mut self, round: u32, process: ClientContext) -> Option<GeneratedOp> {
+    fn next_final_update(&mut self, step: u32, process: ClientContext) -> Option<GeneratedOp> {
         if !self.scripted_clocks.is_empty() {
             return None;
         }
         let keys = self.keys_to_resolve(process.slot);
-        Some(self.resolve(keys.get(round as usize)?, process.slot, None))
+        Some(self.resolve(keys.get(step as usize)?, process.slot, None))
     }
 
     fn extract_result(

@@ -87,8 +87,8 @@ impl Generator for TemplateGenerator<'_> {
             .ok_or(ScriptError::UnknownRequest)
     }
 
-    fn next_final_op(&mut self, _: u32, round: u32, process: ClientContext) -> Option<GeneratedOp> {
-        if round == 0 {
+    fn next_final_op(&mut self, _: u32, step: u32, process: ClientContext) -> Option<GeneratedOp> {
+        if step == 0 {
             self.slots[process.slot].final_ops = Some(self.final_ops(process.slot));
         }
 

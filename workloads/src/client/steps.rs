@@ -7,18 +7,18 @@ pub(crate) type ClientQueues<T> = Vec<VecDeque<T>>;
 
 /// Schedules the operations of a final pass, which consists of phases.
 ///
-/// In each round, every client takes one operation from its queue. The next phase starts when all
+/// In each step, every client takes one operation from its queue. The next phase starts when all
 /// queues are empty.
 #[derive(Debug)]
-pub(crate) struct RoundScheduler<T> {
-    /// The current pass and round.
+pub(crate) struct StepScheduler<T> {
+    /// The current pass and step.
     current: Option<(u32, u32)>,
     phase: u32,
     queues: ClientQueues<T>,
     is_finished: bool,
 }
 
-impl<T> Default for RoundScheduler<T> {
+impl<T> Default for StepScheduler<T> {
     fn default() -> Self {
         Self {
             current: None,
@@ -29,23 +29,23 @@ impl<T> Default for RoundScheduler<T> {
     }
 }
 
-impl<T> RoundScheduler<T> {
-    /// Returns the operation of client `slot` in the given pass and round. `phases` maps a phase
+impl<T> StepScheduler<T> {
+    /// Returns the operation of client `slot` in the given pass and step. `phases` maps a phase
     /// number, which starts at 0 in each pass, to its queues, or to `None` after the last phase.
     pub(crate) fn next_op(
         &mut self,
-        (pass, round): (u32, u32),
+        (pass, step): (u32, u32),
         slot: usize,
         phases: impl FnMut(u32) -> Option<ClientQueues<T>>,
     ) -> Option<T> {
-        if self.current != Some((pass, round)) {
+        if self.current != Some((pass, step)) {
             let is_new_pass = self.current.is_none_or(|(last_pass, _)| last_pass != pass);
             if is_new_pass {
                 self.phase = 0;
                 self.queues = ClientQueues::new();
                 self.is_finished = false;
             }
-            self.current = Some((pass, round));
+            self.current = Some((pass, step));
             self.advance_phase(phases);
         }
         self.queues.get_mut(slot)?.pop_front()
@@ -83,11 +83,11 @@ mod tests {
         };
 
         for pass in 0..2 {
-            let mut rounds = RoundScheduler::default();
+            let mut steps = StepScheduler::default();
             let mut taken = Vec::new();
-            for round in 0..4 {
+            for step in 0..4 {
                 let row: Vec<_> = (0..2)
-                    .map(|slot| rounds.next_op((pass, round), slot, phases))
+                    .map(|slot| steps.next_op((pass, step), slot, phases))
                     .collect();
                 taken.push(row);
             }
