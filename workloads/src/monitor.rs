@@ -55,6 +55,10 @@ pub trait Monitor<R = CheckResult>: Send {
         let _ = op;
     }
 
+    /// Called before the first operation of a further round. The earlier final reads have shown
+    /// convergence, and say nothing about the end of the run.
+    fn on_next_round(&mut self) {}
+
     /// Called when the run is stopped early. Nodes must not be blamed for work that they had no
     /// time to finish.
     fn on_interrupt(&mut self) {}
@@ -66,6 +70,11 @@ pub trait Monitor<R = CheckResult>: Send {
     /// Returns whether a violation is certain, regardless of later events.
     fn is_violated(&self) -> bool {
         false
+    }
+
+    /// Like [`Self::is_violated`], but only called after final reads, so it may take linear time.
+    fn has_round_failed(&self) -> bool {
+        self.is_violated()
     }
 
     /// Returns whether the nodes must converge without further requests. They then get some time

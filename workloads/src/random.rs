@@ -125,6 +125,11 @@ impl RandomStream {
         -mean * (1.0 - self.next_f64()).ln()
     }
 
+    /// Returns a number from `low` to `high`, in which every order of magnitude is equally likely.
+    pub fn log_uniform(&mut self, low: f64, high: f64) -> f64 {
+        low * (high / low).powf(self.next_f64())
+    }
+
     /// Returns a random element, or `None` if `items` is empty.
     pub fn choose<'a, T>(&mut self, items: &'a [T]) -> Option<&'a T> {
         items.get(self.below(items.len() as u64) as usize)

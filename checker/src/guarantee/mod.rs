@@ -34,7 +34,7 @@ pub use recorded::Request;
 use crate::budget::Budget;
 use crate::consistency::build_level_report;
 use crate::eventual::check_each_key;
-use crate::history::{History, Val};
+use crate::history::{History, Op, Val};
 use crate::level::Level;
 use crate::models::set::eventual::ConflictPolicy;
 use crate::models::{ModelKind, Settings, container, counter, grow_set, register, set};
@@ -146,11 +146,37 @@ impl Guarantee {
     /// nothing, such as a register that nobody read, or if the model does not support the level.
     ///
     /// Uses a near-linear fast path if one applies, and a search bounded by `budget` otherwise.
+    /// Under eventual consistency, the replicas must converge in every round of final reads, and
+    /// each round takes another pass over the history.
     ///
     /// # Errors
     ///
     /// Fails if the history contains an operation that the model does not support.
     pub fn check(
+        self,
+        settings: &Settings,
+        history: &History,
+        budget: &Budget<'_>,
+    ) -> Result<Report, UnsupportedOp> {
+        if self.level == Level::Eventual {
+            let is_read = |op: &Op| history.is_read(self.model.interface(), op);
+            for start in history.round_starts(is_read) {
+                let earlier_rounds = history.subhistory(0..start);
+                let report = self.check_last_round(settings, &earlier_rounds, budget)?;
+                if !report.violations.is_empty() {
+                    return Ok(report);
+                }
+            }
+        }
+        self.check_last_round(settings, history, budget)
+    }
+
+    /// Like [`Self::check`], but requires convergence only at the end of the history.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the history contains an operation that the model does not support.
+    pub fn check_last_round(
         self,
         settings: &Settings,
         history: &History,
@@ -212,7 +238,7 @@ impl Guarantee {
                 .check_prefix(settings, history, budget)
                 .map(Vec::from_iter)
         } else {
-            self.check(settings, history, budget)
+            self.check_last_round(settings, history, budget)
                 .map(|report| report.violations)
         };
         let judges_the_end = matches!(
@@ -345,7 +371,7 @@ impl Guarantee {
                 grow_set::eventual::has_converged(history)
             }
             (_, Level::Eventual) => {
-                let check = |budget: &Budget<'_>| self.check(settings, history, budget);
+                let check = |budget: &Budget<'_>| self.check_last_round(settings, history, budget);
                 // Divergence is detected without a search, so a small budget is enough.
                 let result = Budget::DEFAULT.with_step_limit(MAX_CONVERGENCE_STEPS, check);
                 result.is_ok_and(|report| report.violations.is_empty())

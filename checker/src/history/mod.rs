@@ -30,6 +30,7 @@ mod numbering;
 mod op_error;
 mod operation;
 mod origin;
+mod rounds;
 mod surrogates;
 mod time_order;
 mod time_sort;

@@ -109,6 +109,7 @@ impl ReplicaId {
 ///
 /// If no node was recorded, each process is assumed to have its own replica. Only reads marked as
 /// final count as final reads, because other reads may happen before the replicas have converged.
+/// Those of earlier rounds do not count either, because updates have followed them.
 pub(crate) struct Replicas {
     /// The display name of each replica.
     pub(crate) names: Vec<String>,
@@ -125,9 +126,10 @@ impl Replicas {
         let mut names = Vec::new();
         let mut replica_by_op = Vec::new();
         let mut is_final = Vec::new();
+        let last_round_start = history.round_starts(&is_read).pop().unwrap_or(0);
         for (index, op) in (0..).zip(&history.ops) {
             let origin = history.origin(index);
-            is_final.push(origin.is_final && is_read(op));
+            is_final.push(origin.is_final && is_read(op) && index >= last_round_start);
 
             let id = match origin.node {
                 Val::NULL => ReplicaId::Process(history.processes[op.process as usize]),

@@ -12,7 +12,7 @@ use super::ids::ClientId;
 use super::phases::Phase;
 use super::timers::{Timer, TimerQueue};
 use super::{Milestones, Output, TimeNs, logging};
-use crate::plan::Plan;
+use crate::plan::{Plan, Round};
 
 /// The number of events that are checked and recorded together in a busy run. A program evicts that
 /// code from the caches of the CPU whenever it runs, so single events cost several times as much.
@@ -38,6 +38,8 @@ pub(super) struct Context<'a> {
     pub(super) plan: &'a Plan,
     pub(super) now_ns: TimeNs,
     pub(super) phase: Phase,
+    /// The latest round, or the first one until it starts.
+    pub(super) round: Round,
     pub(super) timers: TimerQueue,
     pub(super) outputs: Vec<Output>,
     pub(super) checks: RunChecks<'a>,
@@ -65,6 +67,7 @@ impl<'a> Context<'a> {
             plan,
             now_ns: 0,
             phase: Phase::Boot,
+            round: plan.round(0).expect("every plan has a round"),
             timers: TimerQueue::new(plan.options.explore.is_some()),
             outputs: Vec::new(),
             checks: plan.create_checks(scenario, launcher),

@@ -1,17 +1,16 @@
 //! Decides when the nodes are read after the faults, and how often.
 //!
 //! Replicas that must converge do so in silence, as in Maelstrom: heal, wait, and read once. An
-//! earlier read would help a node that replicates only when a request arrives. Some workloads then
-//! send further updates, and the replicas must converge a second time.
+//! earlier read would help a node that replicates only when a request arrives. The next round
+//! starts once they agree.
 //!
 //! Any other run repeats its final tasks and reads in passes, until they succeed or `recovery` is
 //! over. See `docs/decisions/nodes-converge-in-silence.md`.
 
 use protocol::Service;
-use workloads::options::Liveness;
+use workloads::event::NodeEventKind;
 use workloads::scenario::TaskPhase;
 
-use super::final_writes::FinalWrites;
 use super::phases::Phase;
 use super::{Engine, NS_PER_MS, TimeNs};
 use crate::plan::PlannedFault;
@@ -26,6 +25,9 @@ const MAX_BACKOFF_NS: TimeNs = 1000 * NS_PER_MS;
 const INITIAL_TASK_BACKOFF_NS: TimeNs = 500 * NS_PER_MS;
 /// Limit on the doublings of the delay, which keeps it from overflowing.
 const MAX_BACKOFF_DOUBLINGS: u32 = 8;
+/// The further time in which drawn rounds may converge, as a multiple of the time since the first
+/// one began. A node that triples its delay after each attempt waits for at most that long.
+const PATIENCE_FACTOR: u64 = 2;
 
 /// The progress of one pass of final reads, which consists of one or more steps.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -39,17 +41,17 @@ pub(super) struct FinalPass {
     period_start_ns: TimeNs,
     /// Whether that period began with a silence.
     is_after_silence: bool,
-    /// Whether the replicas have converged before, and have since received the last updates.
-    is_after_updates: bool,
-    /// Whether the final writes have been sent since this pass.
-    has_unread_writes: bool,
+    /// Whether the pass belongs to the closing round.
+    is_closing: bool,
 }
 
 impl FinalPass {
-    pub(super) fn after_writes(self) -> Self {
+    /// Returns the first pass of a closing round that follows this pass.
+    pub(super) fn next_in_closing_round(self) -> Self {
         Self {
-            has_unread_writes: true,
-            ..self
+            pass: self.pass + 1,
+            is_closing: true,
+            ..Self::default()
         }
     }
 }
@@ -57,7 +59,7 @@ impl FinalPass {
 impl Engine<'_> {
     /// Gives the nodes `recovery` seconds from now, and returns the phase that leads to `first`.
     pub(super) fn start_recovery_period(&mut self, first: FinalPass) -> Phase {
-        let silence_ns = self.silence_ns(first);
+        let silence_ns = self.silence_ns();
         self.storm.on_silence(&self.cx, &self.router, silence_ns);
 
         let at_ns = self.cx.now_ns + silence_ns;
@@ -74,8 +76,8 @@ impl Engine<'_> {
         (self.plan.options.recovery * 1e9) as TimeNs
     }
 
-    /// Returns the time for which the nodes get no request before the pass `first`.
-    fn silence_ns(&self, first: FinalPass) -> TimeNs {
+    /// Returns the time for which the nodes get no request before the first pass.
+    fn silence_ns(&self) -> TimeNs {
         if !self.cx.checks.is_eventual() || self.clients.updates_in_every_pass(&self.cx) {
             return 0;
         }
@@ -92,7 +94,7 @@ impl Engine<'_> {
 
         // Idle time is expensive in these runs, and further reads would follow it in any case.
         let is_expensive = self.plan.layout.has_network || self.plan.options.explore.is_some();
-        if first.is_after_updates || (is_expensive && recovery_ns > SILENCE_NS) {
+        if is_expensive && recovery_ns > SILENCE_NS {
             return 0;
         }
         recovery_ns.min(SILENCE_NS)
@@ -162,6 +164,13 @@ impl Engine<'_> {
         }
 
         if !has_converged {
+            if pass.start_ns >= deadline_ns {
+                let event = NodeEventKind::NotRecovered {
+                    start_ns: pass.period_start_ns,
+                    end_ns: pass.start_ns,
+                };
+                self.cx.record_node_event(0, event);
+            }
             return self.phase_after_final_reads();
         }
         match self.storm.try_hold(&self.cx, &self.router) {
@@ -184,68 +193,59 @@ impl Engine<'_> {
     /// Returns the time at which the last pass begins, given the one that has just ended.
     fn last_pass_ns(&self, pass: FinalPass) -> TimeNs {
         let mut period_ns = self.recovery_ns();
-        // A read without a result proves nothing. It may have met a stale connection or a conflict.
-        if pass.is_after_silence && !self.clients.is_final_pass_answered() {
+        if self.clients.is_final_pass_answered() {
+            period_ns += self.patience_ns(pass);
+        } else if pass.is_after_silence {
+            // A read without a result proves nothing. It may have met a stale connection or a
+            // conflict.
             period_ns = period_ns.max(2 * period_ns.min(SILENCE_NS));
         }
         pass.period_start_ns + period_ns
     }
 
+    /// Returns the time beyond `recovery` in which the nodes may still converge. Drawn rounds look
+    /// for lost updates, and a late update is not lost.
+    fn patience_ns(&self, pass: FinalPass) -> TimeNs {
+        match self.cx.milestones.main_phase_ns {
+            Some(start_ns) if !self.plan.rounds.is_empty() => {
+                PATIENCE_FACTOR * (pass.period_start_ns - start_ns)
+            }
+            _ => 0,
+        }
+    }
+
     /// Returns the delay between the pass that has just ended and the next one.
     fn backoff_ns(&self, pass: FinalPass) -> TimeNs {
         let doublings = pass.pass.min(MAX_BACKOFF_DOUBLINGS);
+        let elapsed_ns = self.cx.now_ns - pass.period_start_ns;
+        let has_waited = pass.is_after_silence || elapsed_ns >= self.recovery_ns();
         if self.repeats_final_tasks() {
             INITIAL_TASK_BACKOFF_NS << (2 * doublings)
-        } else if !pass.is_after_silence && !pass.is_after_updates {
-            (INITIAL_BACKOFF_NS << doublings).min(MAX_BACKOFF_NS)
-        } else if pass.is_after_silence && self.clients.is_final_pass_answered() {
-            self.cx.now_ns - pass.period_start_ns
-        } else {
+        } else if has_waited && self.clients.is_final_pass_answered() {
+            elapsed_ns.max(INITIAL_BACKOFF_NS)
+        } else if pass.is_after_silence {
             INITIAL_BACKOFF_NS << doublings
+        } else {
+            (INITIAL_BACKOFF_NS << doublings).min(MAX_BACKOFF_NS)
         }
     }
 
-    fn phase_after_convergence(&self, pass: FinalPass) -> Phase {
-        if pass.is_after_updates {
+    /// Returns the next round. A run stops at the first round that has failed.
+    fn phase_after_convergence(&mut self, pass: FinalPass) -> Phase {
+        if pass.is_closing {
             return self.phase_after_final_reads();
         }
-
-        let pass = FinalPass { step: 0, ..pass };
-        if self.plan.options.liveness == Some(Liveness::Any) {
-            Phase::Write(FinalWrites::new(pass, self.cx.now_ns))
-        } else {
-            Phase::Update(pass)
+        match self.plan.round(self.cx.milestones.rounds) {
+            None => self.start_closing_round(pass),
+            Some(_) if self.cx.checks.has_round_failed() => self.phase_after_final_reads(),
+            Some(round) => {
+                self.cx.round = round;
+                self.main_phase()
+            }
         }
     }
 
-    /// Invokes the next step of the last updates once the clients are idle.
-    pub(super) fn advance_updates(&mut self, pass: FinalPass) -> Option<Phase> {
-        if !self.all_clients_idle() {
-            return None;
-        }
-
-        let has_ops = self
-            .clients
-            .invoke_updates(&mut self.cx, &self.nodes, pass.step);
-        self.apply_client_actions();
-        let next = if has_ops {
-            Phase::Update(FinalPass {
-                step: pass.step + 1,
-                ..pass
-            })
-        } else if pass.step == 0 && !pass.has_unread_writes {
-            self.phase_after_final_reads()
-        } else {
-            self.start_recovery_period(FinalPass {
-                pass: pass.pass + 1,
-                is_after_updates: true,
-                ..FinalPass::default()
-            })
-        };
-        Some(next)
-    }
-
-    fn phase_after_final_reads(&self) -> Phase {
+    pub(super) fn phase_after_final_reads(&self) -> Phase {
         if self.plan.layout.has_shutdown() {
             Phase::Shutdown
         } else {

@@ -23,6 +23,7 @@
 //! - `actions`: carries out their actions.
 //! - `phases`: boot, main, recovery, final reads, checks.
 //! - `final_reads`: when the nodes are read after the faults, and how often.
+//! - `closing_round`: the updates that follow those reads.
 //! - `lines`: parses and routes the lines that nodes write.
 //! - `nodes`, `admin`, `servers`, `tasks`, `adapters`: the lifecycle of a process in each role.
 //! - `restarts`: graceful and rolling restarts.
@@ -34,13 +35,13 @@ mod actions;
 mod adapters;
 mod admin;
 mod clients;
+mod closing_round;
 mod connections;
 mod context;
 mod diagnose;
 mod disks;
 mod final_checks;
 mod final_reads;
-mod final_writes;
 mod ids;
 mod interface;
 mod lines;
@@ -111,8 +112,10 @@ pub struct HostLimits {
 /// The times of the key moments of a run.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Milestones {
-    /// The start of the main phase, from which the times of planned faults count.
+    /// The start of the first main phase.
     pub main_phase_ns: Option<TimeNs>,
+    /// The number of rounds that have started, apart from the closing round.
+    pub rounds: usize,
     /// The end of the tests, or else of the main phase.
     pub work_end_ns: Option<TimeNs>,
     /// The number of packets until then, since a test first sent or received one.

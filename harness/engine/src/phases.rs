@@ -2,13 +2,15 @@
 //!
 //! Boot (start and `init`) → setup → main → recovery (faults healed, pending operations completed)
 //! → final reads → shutdown → the checks of a scenario → probation (after a recent crash) → done.
+//!
+//! The phases from main to the final reads form a round, and a plan may have several.
 
 use checker::history::EndReason;
 use tracing::debug;
 use workloads::scenario::TaskPhase;
 
+use super::closing_round::ClosingRound;
 use super::final_reads::FinalPass;
-use super::final_writes::FinalWrites;
 use super::servers::RESTART_DELAY_NS;
 use super::{Engine, NS_PER_MS, Output, TimeNs, Timer};
 use crate::plan::{PlannedFault, Trigger};
@@ -49,10 +51,8 @@ pub(super) enum Phase {
         /// The time at which the messages are released.
         until_ns: TimeNs,
     },
-    /// Clients write until one succeeds.
-    Write(FinalWrites),
-    /// The replicas have converged after this pass. Clients send the last updates, in steps.
-    Update(FinalPass),
+    /// The nodes have converged in the last round. Clients send a few more updates, in steps.
+    Closing(ClosingRound),
     /// Some processes get SIGTERM. The final tasks then run once, instead of with the final reads.
     Shutdown,
     /// The checks of a scenario are evaluated.
@@ -86,11 +86,9 @@ impl Phase {
             Self::Setup | Self::Ready { .. } => "setting up",
             Self::Main { .. } => "running",
             Self::Recovery => "healing",
-            Self::Final(_)
-            | Self::Wait { .. }
-            | Self::Hold { .. }
-            | Self::Write(_)
-            | Self::Update(_) => "final reads",
+            Self::Final(_) | Self::Wait { .. } | Self::Hold { .. } | Self::Closing(_) => {
+                "final reads"
+            }
             Self::Checks { .. } | Self::Probation { .. } => "checking",
             Self::Shutdown => "stopping",
             Self::Done => "done",
@@ -101,11 +99,7 @@ impl Phase {
     fn is_final(self) -> bool {
         matches!(
             self,
-            Self::Final(_)
-                | Self::Wait { .. }
-                | Self::Hold { .. }
-                | Self::Write(_)
-                | Self::Update(_)
+            Self::Final(_) | Self::Wait { .. } | Self::Hold { .. } | Self::Closing(_)
         )
     }
 
@@ -115,12 +109,10 @@ impl Phase {
             Self::Boot => false,
             Self::Setup => self == Self::Boot,
             Self::Ready { .. } => self == Self::Setup,
-            Self::Main { .. } => matches!(self, Self::Ready { .. }),
+            Self::Main { .. } => matches!(self, Self::Ready { .. }) || self.is_final(),
             Self::Recovery => matches!(self, Self::Main { .. }),
             Self::Final(_) | Self::Wait { .. } => self == Self::Recovery || self.is_final(),
-            Self::Hold { .. } | Self::Write(_) | Self::Update(_) | Self::Shutdown => {
-                self.is_final()
-            }
+            Self::Hold { .. } | Self::Closing(_) | Self::Shutdown => self.is_final(),
             Self::Checks { .. } => {
                 self.is_final()
                     || matches!(
@@ -182,9 +174,7 @@ impl Engine<'_> {
                 None
             }
             Phase::Setup => self.advance_setup(),
-            Phase::Ready { at_ns } if self.cx.now_ns >= at_ns => Some(Phase::Main {
-                end_ns: self.cx.now_ns + self.main_phase_ns(),
-            }),
+            Phase::Ready { at_ns } if self.cx.now_ns >= at_ns => Some(self.main_phase()),
             Phase::Main { end_ns } => self.advance_main_phase(end_ns),
             Phase::Recovery if self.is_stalled() || self.nemesis.has_temporary_fault() => None,
             Phase::Recovery if self.all_clients_idle() && self.is_startup_complete() => {
@@ -196,8 +186,7 @@ impl Engine<'_> {
             Phase::Hold { pass, until_ns } => {
                 (self.cx.now_ns >= until_ns).then(|| self.end_hold(pass))
             }
-            Phase::Write(writes) => self.advance_writes(writes),
-            Phase::Update(pass) => self.advance_updates(pass),
+            Phase::Closing(round) => self.advance_closing_round(round),
             Phase::Shutdown => self.advance_shutdown().then(|| self.phase_after_workload()),
             Phase::Checks { .. } if self.final_checks.are_decided() => {
                 self.nemesis.report_unstarted(&mut self.cx);
@@ -262,13 +251,20 @@ impl Engine<'_> {
         is_finished.then_some(Phase::Recovery)
     }
 
+    /// Returns the main phase of the current round, which starts now.
+    pub(super) fn main_phase(&self) -> Phase {
+        Phase::Main {
+            end_ns: self.cx.now_ns + self.main_phase_ns(),
+        }
+    }
+
     /// Returns the minimum length of the main phase. A scenario without clients and randomly timed
     /// faults runs until its tasks have ended, or else until the last time in its fault schedule.
     fn main_phase_ns(&self) -> TimeNs {
         let plan = self.plan;
         let has_random_times = plan.options.has_faults() && !plan.layout.is_driven_by_tests();
         if !plan.layout.clients.is_empty() || has_random_times {
-            return (plan.options.time_limit * 1e9) as TimeNs;
+            return self.cx.round.length_ns;
         }
 
         let has_tasks = plan
@@ -314,21 +310,16 @@ impl Engine<'_> {
                 self.set_up_all_nodes();
                 self.start_tracking_leader();
             }
-            Phase::Main { end_ns } => {
-                self.cx.milestones.main_phase_ns = Some(self.cx.now_ns);
-                self.cx.timers.schedule(end_ns, Timer::Phase);
-                self.nemesis.on_main_phase(&mut self.cx);
-                self.clients.on_main_phase(&mut self.cx);
-            }
+            Phase::Main { end_ns } => self.start_round(end_ns),
             Phase::Recovery => {
                 self.cx.milestones.work_end_ns.get_or_insert(self.cx.now_ns);
+                self.router.end_random_loss();
                 self.apply_faults(self.nemesis.on_recovery());
             }
             Phase::Ready { at_ns } | Phase::Wait { at_ns, .. } => {
                 self.cx.timers.schedule(at_ns, Timer::Phase);
             }
             Phase::Hold { until_ns, .. } => self.cx.timers.schedule(until_ns, Timer::Phase),
-            Phase::Write(writes) => self.cx.timers.schedule(writes.next_ns, Timer::Phase),
             Phase::Shutdown => self.start_shutdown(),
             Phase::Checks { .. } => {
                 self.record_stranded_servers();
@@ -344,8 +335,25 @@ impl Engine<'_> {
                 self.end_run(self.cx.abort_reason.unwrap_or(EndReason::Complete));
             }
             Phase::Final(pass) if pass.step == 0 => self.repeat_final_tasks(),
-            Phase::Boot | Phase::Final(_) | Phase::Update(_) => {}
+            Phase::Boot | Phase::Final(_) | Phase::Closing(_) => {}
         }
+    }
+
+    fn start_round(&mut self, end_ns: TimeNs) {
+        let milestones = &mut self.cx.milestones;
+        let is_first = milestones.rounds == 0;
+        milestones.rounds += 1;
+        milestones.main_phase_ns.get_or_insert(self.cx.now_ns);
+        self.cx.timers.schedule(end_ns, Timer::Phase);
+
+        if !is_first {
+            self.poll_leader();
+        } else if self.plan.can_lose_power() && !self.plan.options.unsynced_boot {
+            self.cx.outputs.push(Output::SyncDisks);
+        }
+        self.router.on_main_phase(&self.cx);
+        self.nemesis.on_main_phase(&mut self.cx);
+        self.clients.on_main_phase(&mut self.cx);
     }
 
     /// Returns whether no client has a pending operation, a lease or a busy adapter.

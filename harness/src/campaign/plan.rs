@@ -44,12 +44,12 @@ impl CampaignPlan {
                 .iter_mut()
                 .for_each(MatrixCell::extend_deadlines);
         } else {
-            // Power loss and exploration need virtual time, so they are not drawn.
+            // Power loss and exploration need virtual time, and rounds would take minutes.
             for cell in &mut campaign.cells {
                 let Some(fixed_options) = &mut cell.fixed_options else {
                     continue;
                 };
-                fixed_options.insert("explore".to_owned());
+                fixed_options.extend(["explore", "rounds"].map(str::to_owned));
                 if !fixed_options.contains("nemesis") {
                     cell.options.nemesis.retain(|fault| {
                         !fault.definition().is_campaign_default || !fault.needs_virtual_time()
@@ -104,6 +104,7 @@ impl CampaignPlan {
                 .iter()
                 .map(ToString::to_string)
                 .collect(),
+            excluded_faults: Vec::from_iter(cell.excluded_faults().iter().map(ToString::to_string)),
         });
         Manifest {
             name: self.campaign.name.clone(),

@@ -22,6 +22,7 @@ mod program;
 mod scenario;
 mod shipped_files;
 mod store;
+mod submission;
 mod suite;
 mod workload;
 

@@ -9,6 +9,7 @@ use workloads::loader::{FileLoader, is_scenario_file};
 use workloads::scenario::{BUILT_IN, COMMAND_NAME, built_in};
 use workloads::{Scenario, scenario_by_name, scenario_of, workload_names};
 
+use super::submission::Given;
 use super::{FatalError, names, shipped_files, workload};
 use crate::prepare::scenario::check_packages;
 use crate::program::sandbox_policy::is_shared;
@@ -157,10 +158,11 @@ pub(crate) fn select_programs(
     scenario: &Scenario,
     base: &Path,
     program: Option<Program>,
-    mut dir: Option<PathBuf>,
+    dir: Option<PathBuf>,
     settings: &Settings,
 ) -> Result<Program, FatalError> {
     let name = &scenario.options.workload;
+    let Given { program, mut dir } = Given { program, dir }.arrange(scenario, settings)?;
     if program.is_some() {
         validate_bin(scenario)?;
     } else if scenario.needs_bin() {

@@ -10,7 +10,7 @@ use workloads::suite::{Item, ItemKind, Suite};
 
 use super::{GradeRequest, GradeTarget, SuiteSource};
 use crate::error::FatalError;
-use crate::prepare::{BuildOptions, PrepareError, PrepareErrorKind, Workspace};
+use crate::prepare::{BuildOptions, PrepareError, PrepareErrorKind, Workspace, top_level_names};
 use crate::program::{Program, Settings};
 
 /// The form of submission that a suite expects: a program that Splitbrain finds, or the files that
@@ -59,10 +59,7 @@ impl SubmissionLayout {
         }
 
         let layout = Self {
-            expected: paths
-                .iter()
-                .filter_map(|path| top_level_name(path))
-                .collect(),
+            expected: top_level_names(&paths),
             requires_program: request_for(None, Some(".".into())).is_err(),
             accepts_program: !has_own_commands && request_for(placeholder(), None).is_ok(),
             has_challenges: template.has_challenges(),
@@ -146,10 +143,4 @@ fn has_users_commands(item: &Item) -> bool {
     item.network_scenario().is_some_and(|scenario| {
         !scenario.needs_bin() && built_in(&scenario.options.workload).is_none()
     })
-}
-
-/// Returns the first component of a relative path, unless it is `.`.
-fn top_level_name(path: &str) -> Option<String> {
-    let name = path.trim_start_matches("./").split('/').next()?;
-    (name != ".").then(|| name.to_owned())
 }

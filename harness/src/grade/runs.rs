@@ -6,8 +6,8 @@ use std::time::Instant;
 use checker::report::{AnomalyKind, Verdict};
 use results::document::{ItemResult, UncaughtError, VerdictDocument};
 use workloads::campaign::Timing;
-use workloads::resolve_scenario;
 use workloads::suite::{Item, RunItem, built_in};
+use workloads::{RunOptions, resolve_scenario};
 
 use super::{Grader, layout, points};
 use crate::prepare::scenario::InstallError;
@@ -17,6 +17,10 @@ use crate::run::{CalibrationError, RunError, RunLocation, RunRequest, calibrate,
 /// The shortest time limit for an exploring item that runs in real time instead. Such items are
 /// brief, and on a busy machine they would end before each kind of request was sent.
 const MIN_REAL_TIME_LIMIT_S: f64 = 2.0;
+
+/// The most rounds of a run in real time, and their longest duration in seconds.
+const MAX_REAL_TIME_ROUNDS: u32 = 2;
+const MAX_REAL_TIME_ROUND_S: f64 = 5.0;
 /// The factor by which a run that tested too little gets longer.
 const UNTESTED_RUN_FACTOR: f64 = 4.0;
 
@@ -153,6 +157,9 @@ impl Grader<'_> {
         mut request: RunRequest,
         fallback: &mut Fallback,
     ) -> Result<VerdictDocument, RunError> {
+        if !request.clock.is_virtual() && request.options.rounds.is_some() {
+            fallback.note = shorten_search(&mut request.options);
+        }
         if request.options.explore.is_none() {
             return self.run_or_reuse(request).await;
         }
@@ -236,4 +243,22 @@ fn has_infinite_loop(run: &VerdictDocument) -> bool {
         .iter()
         .flat_map(|check| &check.anomalies)
         .any(|anomaly| anomaly.kind == AnomalyKind::EndlessLoop)
+}
+
+/// Adapts a run with rounds to real time, in which it would take many minutes. Returns a warning if
+/// it then has fewer rounds.
+fn shorten_search(options: &mut RunOptions) -> Option<String> {
+    if options.nemesis.is_empty() {
+        options.nemesis = resolve_scenario(options).ok()?.random_faults(options);
+        options.nemesis.retain(|fault| !fault.needs_virtual_time());
+    }
+
+    let planned = options
+        .rounds
+        .filter(|&count| count > MAX_REAL_TIME_ROUNDS)?;
+    options.rounds = Some(MAX_REAL_TIME_ROUNDS);
+    options.time_limit = options.time_limit.min(MAX_REAL_TIME_ROUND_S);
+    Some(format!(
+        "Warning: in real time, this item ran only {MAX_REAL_TIME_ROUNDS} of its {planned} rounds."
+    ))
 }

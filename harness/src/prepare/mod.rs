@@ -82,6 +82,7 @@ pub use project_file::{PROJECT_FILE, ProjectFile};
 pub(crate) use race_detector::{NoRaceDetector, check_go_detector, with_race_detector};
 pub(crate) use recipe::OUTPUT_DIR;
 pub use recipe::Recipe;
+pub(crate) use roles::top_level_names;
 pub(crate) use test_control::{CourseTests, TestControl};
 pub(crate) use upload::compiled_sources;
 pub use upload::{Upload, decode_name};

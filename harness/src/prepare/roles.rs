@@ -41,6 +41,16 @@ pub(super) fn expand_roles(root: &Path, expected_dirs: &[String]) -> io::Result<
     moves.iter().try_for_each(|(source, _)| remove_tree(source))
 }
 
+/// Returns the first component of each path in a project, apart from the project itself.
+pub(crate) fn top_level_names<'a>(paths: impl IntoIterator<Item = &'a String>) -> Vec<String> {
+    paths
+        .into_iter()
+        .filter_map(|path| path.trim_start_matches("./").split('/').next())
+        .filter(|name| *name != ".")
+        .map(str::to_owned)
+        .collect()
+}
+
 /// Returns the role of the node or the directory `name`.
 pub(super) fn role_of(name: &str) -> &str {
     name.trim_end_matches(|character: char| character.is_ascii_digit())

@@ -79,6 +79,7 @@ pub(super) fn select_clock(
         max_stall_ns: plan.options.max_stall.map(|ms| u64::from(ms) * 1_000_000),
         visible_cpus: plan.visible_cpus(),
         stagger_nodes: true,
+        uptime_gap_ns: (plan.options.uptime_gap.unwrap_or(0.0) * 1e9) as u64,
         start_date_ns: match plan.options.date {
             Some(StartDate::At(time)) => time.as_nanosecond() as u64,
             None if scenario.test_command().is_some() => COMMAND_DATE_NS,

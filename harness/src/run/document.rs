@@ -62,7 +62,11 @@ pub(super) fn write_verdict(
     let has_network = plan.layout.has_network && run.reproducibility.mode == TimeMode::Real;
     // A failed start ends every run.
     let milestones = &run.outcome.milestones;
-    let suffix = early_stop_suffix(plan, milestones.main_phase_ns.and(milestones.violation_ns));
+    let suffix = if plan.rounds.is_empty() {
+        early_stop_suffix(plan, milestones.main_phase_ns.and(milestones.violation_ns))
+    } else {
+        round_suffix(plan, milestones.rounds, base.verdict)
+    };
     let mut document = VerdictDocument {
         summary: format!("{}{suffix}", base.summary),
         workload: match scenario.text {
@@ -96,6 +100,7 @@ pub(super) fn write_verdict(
         options: plan.options.to_fields().into(),
         stats: Stats {
             syncs: run.outcome.syncs,
+            rounds: (!plan.rounds.is_empty()).then_some(milestones.rounds),
             ops: report.stats.ops,
             by_f: report.stats.by_f,
             during_faults: report.stats.during_faults,
@@ -260,6 +265,17 @@ fn early_stop_suffix(plan: &Plan, stopped_ns: Option<u64>) -> String {
         format!(" (stopped at the first violation, after {seconds:.1} of {limit} s)")
     } else {
         format!(" (stopped at the first violation, after {seconds:.1} s)")
+    }
+}
+
+/// Returns the summary suffix for a run that has failed before its last round. A failure that only
+/// the end of a run reveals may belong to any round.
+fn round_suffix(plan: &Plan, started: usize, verdict: Verdict) -> String {
+    let planned = plan.rounds.len();
+    if verdict == Verdict::Invalid && (1..planned).contains(&started) {
+        format!(" (stopped in round {started} of {planned})")
+    } else {
+        String::new()
     }
 }
 

@@ -270,9 +270,9 @@ pub(crate) fn run_with_probes<'a>(
 /// Returns the duration from which the limits of a run are computed.
 fn nominal_duration_s(plan: &Plan) -> f64 {
     if plan.layout.has_network {
-        plan.options.time_limit.max(NOMINAL_DURATION_S)
+        plan.duration_s().max(NOMINAL_DURATION_S)
     } else {
-        plan.options.time_limit
+        plan.duration_s()
     }
 }
 

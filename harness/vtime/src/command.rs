@@ -48,6 +48,8 @@ pub struct Settings {
     /// offset below a microsecond. Otherwise, programs that seed a generator from the clock all get
     /// the same seed.
     pub stagger_nodes: bool,
+    /// The time by which each node's monotonic clock is ahead of the next node's.
+    pub uptime_gap_ns: u64,
     /// The file system that is simulated for `World::lose_power` and for disk faults, if any. Syncs
     /// then take virtual time, and every write is trapped.
     pub disks: Option<FileSystem>,
@@ -73,6 +75,7 @@ impl Default for Settings {
             lookahead_ns: 1_000_000,
             spin_after_ns: 50_000_000,
             stagger_nodes: false,
+            uptime_gap_ns: 0,
             disks: None,
             watches_events: false,
             is_precise: false,

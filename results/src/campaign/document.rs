@@ -1,15 +1,16 @@
 //! `splitbrain/campaign/1`: the verdict of a campaign.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use checker::Verdict;
+use checker::formatting::format_list;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::anomalies::AnomalyCount;
 use super::cell_result::CellResult;
 use super::coverage::Coverage;
-use super::records::{Records, Shard};
+use super::records::{Cell, Records, Shard};
 
 /// The result of a campaign, as printed by `campaign --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -91,6 +92,9 @@ impl CampaignDocument {
             verdict = verdict.max(Verdict::Unknown);
             summary = format!("{damage} {summary}");
         }
+        if verdict == Verdict::Valid {
+            summary += &describe_excluded_faults(&cells);
+        }
 
         let failures = cells.iter().map(|result| (&result.cell, &result.failures));
         Self {
@@ -140,6 +144,25 @@ impl StoredVerdicts {
             cell.verdict = stored.verdict;
         }
     }
+}
+
+/// Returns a sentence with a leading space for each workload that has ruled out some faults.
+fn describe_excluded_faults(cells: &[CellResult]) -> String {
+    let mut sentences = BTreeSet::new();
+    for Cell {
+        workload,
+        excluded_faults,
+        ..
+    } in cells.iter().map(|result| &result.cell)
+    {
+        if !excluded_faults.is_empty() {
+            sentences.insert(format!(
+                " Not tested: {}, which {workload} does not require (see --nemesis).",
+                format_list(excluded_faults)
+            ));
+        }
+    }
+    sentences.into_iter().collect()
 }
 
 /// Returns a sentence with the number of failed, inconclusive and untested runs.

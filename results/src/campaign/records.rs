@@ -85,6 +85,9 @@ pub struct Cell {
     pub max_failure_rate: f64,
     /// The kinds of random fault, of which each run may enable any number.
     pub faults: Vec<String>,
+    /// The usual faults that no run enables, because the workload does not require surviving them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub excluded_faults: Vec<String>,
 }
 
 impl Cell {

@@ -20,6 +20,7 @@ pub(crate) fn sample_records(verdicts: [&str; 3]) -> Records {
         planned: 4,
         max_failure_rate: 0.0,
         faults: Vec::new(),
+        excluded_faults: Vec::new(),
     };
     let manifest = Manifest {
         name: "nightly".to_owned(),

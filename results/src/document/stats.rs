@@ -25,6 +25,9 @@ pub struct Stats {
     /// power.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub syncs: Option<u64>,
+    /// The number of rounds that have started. Present only if the run has the option `rounds`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rounds: Option<usize>,
     /// The latency of successful (`ok`) operations, in milliseconds.
     pub latency_ms: LatencyMs,
     /// The duration of the run in seconds of virtual time. Null for a run in real time.

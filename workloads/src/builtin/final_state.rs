@@ -158,6 +158,14 @@ impl<V: Version> FinalState<V> {
         }
     }
 
+    /// Forgets the final reads, because further updates follow them.
+    pub(super) fn clear_reads(&mut self) {
+        self.excluded.clear();
+        for state in self.keys.values_mut() {
+            state.reads.clear();
+        }
+    }
+
     /// Sets whether the reads of `node` are left out, which makes a passing result unknown.
     pub(super) fn set_excluded(&mut self, node: &str, is_excluded: bool) {
         if is_excluded {

@@ -58,6 +58,7 @@ impl MatrixCell {
         if self.fixed_options.is_some() {
             options.time_limit = options.time_limit.min(SHORT_TIME_LIMIT_S);
             options.nemesis.clear();
+            options.rounds = None;
         }
         options
     }

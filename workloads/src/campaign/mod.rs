@@ -5,6 +5,7 @@
 //! - `controls` adds the known-good and known-bad programs that serve as a self-check.
 //! - `plan` defines the runs, and `deadlines` gives them time to recover.
 //! - `swarm`, `search`, `sweep` and `harsh` draw their options from `calibration` and `profile`.
+//! - `rounds` lets those runs test many endings, if the workload requires convergence.
 //! - `schedule` decides their order, which does not affect their results.
 
 mod calibration;
@@ -15,6 +16,7 @@ mod matrix;
 mod parse;
 mod plan;
 mod profile;
+mod rounds;
 mod schedule;
 mod search;
 mod swarm;
@@ -28,5 +30,4 @@ pub use parse::{schema, write_file};
 pub use plan::{Campaign, MatrixCell, PlannedRun, ProgramSpec, RunBasis};
 pub use profile::Profile;
 pub use schedule::CampaignScheduler;
-pub use swarm::default_faults;
 pub use sweep::{Injection, Pattern};

@@ -354,7 +354,7 @@ impl CampaignSection {
                 options.explore.get_or_insert(swarm::TASK_EXPLORE);
                 keys.insert("explore".to_owned());
             } else if !keys.contains("nemesis") && options.nemesis.is_empty() {
-                options.nemesis = swarm::default_faults(scenario, options.node_count);
+                options.nemesis = scenario.default_faults(options.node_count);
             }
             if generates_ops {
                 options.liveness.get_or_insert(Liveness::Any);

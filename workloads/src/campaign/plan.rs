@@ -177,6 +177,7 @@ impl MatrixCell {
     pub(super) fn options_without_faults(&self) -> RunOptions {
         RunOptions {
             nemesis: Vec::new(),
+            rounds: None,
             nemesis_target: Vec::new(),
             nemesis_after: None,
             nemesis_duration: None,
@@ -189,6 +190,18 @@ impl MatrixCell {
         self.fixed_options
             .as_ref()
             .is_none_or(|keys| keys.contains("nemesis"))
+    }
+
+    /// Returns the usual faults that the runs leave out, because the workload rules them out.
+    #[must_use]
+    pub fn excluded_faults(&self) -> Vec<Fault> {
+        let scenario = resolve_scenario(&self.options).expect("the campaign has loaded it");
+        if self.has_own_faults() {
+            return Vec::new();
+        }
+        let mut faults = scenario.excluded_faults(self.options.node_count);
+        faults.retain(|fault| !self.options.nemesis.contains(fault));
+        faults
     }
 
     /// Returns the run with this `number`, in a campaign with the seed `first_seed`.
@@ -235,7 +248,7 @@ impl MatrixCell {
         let scenario = resolve_scenario(&self.options).expect("the campaign has loaded it");
         if !swarm::accepts_any_load(scenario) {
             let drawn = swarm::draw_faults(seed, &options, self.timing);
-            return options.overriding(&drawn, &is_fixed);
+            return self.with_rounds(seed, options.overriding(&drawn, &is_fixed));
         }
 
         let drawn = swarm::draw_options(seed, &options);
@@ -247,7 +260,7 @@ impl MatrixCell {
         if adapted.node_count <= 1 {
             adapted.nemesis.retain(|fault| fault.targets_nodes());
         }
-        adapted
+        self.with_rounds(seed, adapted)
     }
 }
 

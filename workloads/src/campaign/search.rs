@@ -76,7 +76,8 @@ impl<'a> Search<'a> {
         let mut faults = cell.options.nemesis.clone();
         let is_embedded_store =
             layout.transport == Some(Transport::Stdio) && layout.node_count == 1;
-        if is_embedded_store && profile.writes_files && !cell.has_own_faults() {
+        let must_persist = profile.writes_files && faults.iter().copied().any(is_crash);
+        if is_embedded_store && must_persist && !cell.has_own_faults() {
             faults.push(Fault::DiskError);
         }
         Some(Self {
@@ -137,7 +138,10 @@ impl<'a> Search<'a> {
                 }
             }
         };
-        draw.unwrap_or_else(|| self.keep_fixed(&self.draw_combination(seed, random)).into())
+        draw.unwrap_or_else(|| {
+            let options = self.keep_fixed(&self.draw_combination(seed, random));
+            self.cell.with_rounds(seed, options).into()
+        })
     }
 
     fn take_turn(

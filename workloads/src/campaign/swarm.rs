@@ -8,31 +8,13 @@ use super::calibration::{Timing, round};
 use crate::fault::Fault;
 use crate::options::{Concurrency, LatencyDist, Liveness, NemesisTarget, RunOptions};
 use crate::random::{RandomStream, Seed};
-use crate::workload::scenario::{Scenario, TaskPhase, Transport};
+use crate::workload::scenario::Scenario;
 
 /// The shortest run that leaves time for several elections, at the nominal timing.
 const MIN_TIME_LIMIT_S: f64 = 4.0;
 
 /// The value of `explore` for a scenario without servers.
 pub(super) const TASK_EXPLORE: u32 = 8;
-
-/// Returns the default faults that can affect `scenario` if it has `node_count` nodes.
-#[must_use]
-pub fn default_faults(scenario: &Scenario, node_count: usize) -> Vec<Fault> {
-    let applies = |fault: &Fault| match fault {
-        Fault::Duplicate if scenario.transport != Some(Transport::Stdio) => false,
-        Fault::Command => scenario.has_phase(TaskPhase::Fault),
-        // Maelstrom's protocol gives SIGTERM no meaning.
-        _ if fault.is_graceful() => scenario.has_network(),
-        _ => scenario.has_faulty_links(node_count) || fault.targets_nodes(),
-    };
-    Fault::ALL
-        .iter()
-        .copied()
-        .filter(|fault| fault.definition().is_campaign_default)
-        .filter(applies)
-        .collect()
-}
 
 /// Returns whether `scenario` is known to work with any cluster size, load and timeout. Servers and
 /// exercises such as `lock` depend on their own, so only their faults are drawn.
@@ -107,7 +89,7 @@ fn draw_nemesis(random: &mut RandomStream, faults: &[Fault]) -> Vec<Fault> {
 
 /// Lets the faults of one run in three also hit a majority or all nodes. Those expose data that is
 /// replicated but not stored. In more runs, they would cost too much of the time with a leader.
-fn draw_group_target(seed: Seed) -> Option<NemesisTarget> {
+pub(super) fn draw_group_target(seed: Seed) -> Option<NemesisTarget> {
     match seed.stream("swarm/group").below(6) {
         0 => Some(NemesisTarget::Majority),
         1 => Some(NemesisTarget::All),
@@ -132,7 +114,7 @@ fn draw_node_targets(random: &mut RandomStream) -> Vec<NemesisTarget> {
 }
 
 pub(super) fn log_uniform(random: &mut RandomStream, low: f64, high: f64) -> f64 {
-    round(low * (high / low).powf(random.next_f64()))
+    round(random.log_uniform(low, high))
 }
 
 /// Draws all options of a run, for a program with the nominal timing. `options.nemesis` lists the

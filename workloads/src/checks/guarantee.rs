@@ -224,8 +224,9 @@ impl<'a> GuaranteeMonitor<'a> {
 
     fn check_guarantee(&self, guarantee: Guarantee, settings: &Settings) -> CheckResult {
         let history = self.history.history();
+        // A round follows only one that has converged.
         let outcome = Budget::DEFAULT.with_step_limit(MAX_STEPS, |budget| {
-            guarantee.check(settings, history, budget)
+            guarantee.check_last_round(settings, history, budget)
         });
         match outcome {
             Ok(report) => report.into_check_result(self.name, history),
@@ -298,6 +299,10 @@ impl Monitor for GuaranteeMonitor<'_> {
 
     fn is_violated(&self) -> bool {
         self.is_violated
+    }
+
+    fn has_round_failed(&self) -> bool {
+        self.check().verdict() == Verdict::Invalid
     }
 
     fn on_interrupt(&mut self) {

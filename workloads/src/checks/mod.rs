@@ -66,6 +66,8 @@ pub struct RunChecks<'a> {
     maelstrom: Option<&'static str>,
     has_reduced_load: bool,
     was_cut_short: bool,
+    /// Whether the latest invocation belongs to a final phase.
+    is_final_phase: bool,
 }
 
 /// The check results and statistics of a finished run.
@@ -153,6 +155,7 @@ impl<'a> RunChecks<'a> {
             deadline: RecoveryDeadline::new(options),
             has_reduced_load: false,
             was_cut_short: false,
+            is_final_phase: false,
             stats: StatsCollector::default(),
             options: options.clone(),
             maelstrom,
@@ -183,6 +186,13 @@ impl<'a> RunChecks<'a> {
 
     /// Passes the next event to all checks.
     pub fn on_event(&mut self, event: &Event) {
+        if let Event::Invoke(op) = event {
+            if self.is_final_phase && !op.is_final {
+                self.on_next_round();
+            }
+            self.is_final_phase = op.is_final;
+        }
+
         self.faults.on_event(event);
         let faults = &self.faults;
 
@@ -207,6 +217,20 @@ impl<'a> RunChecks<'a> {
         for check in self.checks.iter_mut().chain(&mut self.availability) {
             check.on_event(event, faults);
         }
+    }
+
+    fn on_next_round(&mut self) {
+        self.rules.on_next_round();
+        for check in &mut self.checks {
+            check.on_next_round();
+        }
+    }
+
+    /// Returns whether the run must fail, given that its latest final reads have converged.
+    #[must_use]
+    pub fn has_round_failed(&self) -> bool {
+        let is_strict = !self.options.lenient || self.maelstrom.is_none();
+        self.is_violated() || (is_strict && self.checks.iter().any(PanicGuard::has_round_failed))
     }
 
     /// Returns whether a violation is already certain. In lenient mode, Maelstrom must be certain

@@ -34,6 +34,10 @@ impl<'a, R> PanicGuard<'a, R> {
         guard(&self.panic, || self.check.on_event(event, faults)).ok();
     }
 
+    pub(super) fn on_next_round(&mut self) {
+        guard(&self.panic, || self.check.on_next_round()).ok();
+    }
+
     pub(super) fn on_interrupt(&mut self) {
         guard(&self.panic, || self.check.on_interrupt()).ok();
     }
@@ -54,6 +58,10 @@ impl<'a, R> PanicGuard<'a, R> {
 
     pub(super) fn is_violated(&self) -> bool {
         guard(&self.panic, || self.check.is_violated()).unwrap_or(false)
+    }
+
+    pub(super) fn has_round_failed(&self) -> bool {
+        guard(&self.panic, || self.check.has_round_failed()).unwrap_or(false)
     }
 
     pub(super) fn is_optional(&self) -> bool {

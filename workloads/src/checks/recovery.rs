@@ -2,9 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use checker::history::Invocation;
 use checker::report::RecoveryTimes;
 
 use crate::event::{Event, NodeEventKind};
+use crate::options::RunOptions;
 use crate::workload::scenario::{Layout, TaskPhase};
 
 /// Derives [`RecoveryTimes`] from the events of a run.
@@ -14,12 +16,16 @@ pub(super) struct RecoveryTimer {
     /// The task with which each attempt begins.
     first_final_task: Option<String>,
     last_fault_ns: Option<u64>,
+    /// The first attempt of the current round.
     first_attempt_ns: Option<u64>,
+    /// The time at which the clients will have been silent for a whole recovery period.
+    silence_end_ns: Option<u64>,
+    recovery_ns: u64,
     times: RecoveryTimes,
 }
 
 impl RecoveryTimer {
-    pub(super) fn new(layout: &Layout) -> Self {
+    pub(super) fn new(options: &RunOptions, layout: &Layout) -> Self {
         let tasks = |phase| {
             layout
                 .ids
@@ -31,6 +37,7 @@ impl RecoveryTimer {
         Self {
             tests: tasks(TaskPhase::Test).collect(),
             first_final_task: tasks(TaskPhase::Final).next(),
+            recovery_ns: (options.recovery * 1e9) as u64,
             ..Self::default()
         }
     }
@@ -38,7 +45,8 @@ impl RecoveryTimer {
     pub(super) fn on_event(&mut self, event: &Event) {
         match event {
             Event::Fault(fault) => self.last_fault_ns = Some(fault.time_ns),
-            Event::Invoke(op) if op.is_final => self.on_attempt(op.time_ns),
+            Event::Invoke(op) => self.on_invoke(op),
+            Event::Complete(_) => self.silence_end_ns = Some(event.time_ns() + self.recovery_ns),
             Event::Node(event) => match event.kind {
                 NodeEventKind::Starting(_)
                     if self.first_final_task.as_deref() == Some(&event.node) =>
@@ -54,8 +62,22 @@ impl RecoveryTimer {
         }
     }
 
+    fn on_invoke(&mut self, op: &Invocation) {
+        // The silence of a closing round is no sign of a slow recovery.
+        let follows_silence = self
+            .silence_end_ns
+            .is_some_and(|end_ns| op.time_ns >= end_ns);
+        if !op.is_final || follows_silence {
+            self.first_attempt_ns = None;
+        }
+        if op.is_final {
+            self.on_attempt(op.time_ns);
+        }
+    }
+
     fn on_attempt(&mut self, now_ns: u64) {
-        self.times.final_s = seconds_since(self.first_attempt_ns, now_ns);
+        let delay_s = seconds_since(self.first_attempt_ns, now_ns);
+        self.times.final_s = self.times.final_s.max(delay_s);
         self.first_attempt_ns.get_or_insert(now_ns);
     }
 

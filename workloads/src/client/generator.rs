@@ -158,6 +158,12 @@ pub trait Generator: Send {
         let _ = (slot, share);
     }
 
+    /// Called at the start of each round, which may follow a final phase. The round should write at
+    /// most `key_count` keys of each kind.
+    fn on_round_start(&mut self, key_count: usize) {
+        let _ = key_count;
+    }
+
     /// Returns a client's next operation in the main phase, or `None` if it has nothing to send
     /// right now.
     fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp>;
@@ -193,9 +199,9 @@ pub trait Generator: Send {
         None
     }
 
-    /// Returns a client's update for one step after the final reads have shown convergence. The
-    /// first step without updates ends them. If there were any, the nodes must converge again.
-    fn next_final_update(&mut self, step: u32, process: ClientContext) -> Option<GeneratedOp> {
+    /// Returns a client's update for one step of the closing round, which has no faults and follows
+    /// all others. The first step without updates ends it.
+    fn next_closing_op(&mut self, step: u32, process: ClientContext) -> Option<GeneratedOp> {
         let _ = (step, process);
         None
     }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use checker::formatting::format_list;
+use checker::formatting::{format_list, format_seconds};
 use checker::report::TestStatus;
 use hardware::{DiskHit, LostChange};
 use serde::{Deserialize, Serialize};
@@ -96,6 +96,13 @@ pub enum NodeEventKind {
         /// The first of these faults.
         first: Box<FaultSpec>,
     },
+    /// The last final reads have failed or disagreed, although the recovery period was over.
+    NotRecovered {
+        /// The start of that period.
+        start_ns: u64,
+        /// Its end, at which those reads began.
+        end_ns: u64,
+    },
 }
 
 impl NodeEvent {
@@ -168,6 +175,10 @@ impl NodeEvent {
                 total,
                 first,
             } => format!("Faults not tested: {count} of {total} never started (first: {first})."),
+            NodeEventKind::NotRecovered { start_ns, end_ns } => format!(
+                "The cluster has not recovered within {}.",
+                format_seconds(end_ns.saturating_sub(*start_ns))
+            ),
         }
     }
 }

@@ -77,6 +77,14 @@ impl Fault {
     /// All faults, in documentation order.
     pub const ALL: &'static [Self] = Self::VARIANTS;
 
+    /// Returns the faults that a program must survive, unless its workload lists others.
+    #[must_use]
+    pub fn defaults() -> Vec<Self> {
+        let mut faults = Self::ALL.to_vec();
+        faults.retain(|fault| fault.definition().is_campaign_default);
+        faults
+    }
+
     /// Returns the kind of fault that has this mode.
     #[must_use]
     pub fn from_disk_mode(mode: DiskMode) -> Self {

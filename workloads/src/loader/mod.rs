@@ -23,6 +23,7 @@ use serde_json::Value;
 use crate::builtin::{anti_entropy, kafka, lww_kv, txn, vector_kv, versions};
 use crate::client::generator::GeneratorFactory;
 use crate::client::operations::{Operations, is_model_path};
+use crate::fault::Fault;
 use crate::options::{Concurrency, RunOptions};
 use crate::syntax::toml_file::{FileErrors, TomlFile, single_line, strict_schema};
 use crate::workload::variant::VariantTables;
@@ -100,6 +101,9 @@ pub(crate) fn parse(name: &str, text: &str) -> Result<Workload, FileErrors> {
         }
         if let Some(doc) = &header.doc {
             workload.doc = single_line(doc);
+        }
+        if let Some(faults) = &header.faults {
+            workload.faults.clone_from(faults);
         }
         apply_tables(file, &raw, &mut workload);
 
@@ -247,6 +251,7 @@ fn build_standalone(file: &mut TomlFile<'_>, name: &str, raw: &WorkloadFile) -> 
         requirements: Vec::new(),
         variants: VariantTables::new(),
         availability: availability::default_rule(&operations),
+        faults: Fault::defaults(),
         base: None,
         operations,
         custom_generator: named_generator.or(txn_generator),

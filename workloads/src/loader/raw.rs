@@ -9,6 +9,7 @@ use serde_json::Value;
 use super::availability::RawAvailability;
 use crate::builtin::raft::RawRaftTable;
 use crate::client::operations::{RawOp, RawOpSettings};
+use crate::fault::Fault;
 use crate::options::RunOptions;
 use crate::rules::RawRule;
 use crate::workload::Bug;
@@ -60,6 +61,9 @@ pub(super) struct RawHeader {
     pub(super) doc: Option<String>,
     /// A built-in workload that this file extends with rules and options.
     pub(super) extends: Option<String>,
+    /// The faults that a correct program must survive. Rounds and campaigns draw from them, unless
+    /// `nemesis` is set. By default, they include those of the network, pauses and crashes.
+    pub(super) faults: Option<Vec<Fault>>,
     #[serde(flatten)]
     pub(super) common: RawOpSettings,
     /// The consistency level that the model is checked against.

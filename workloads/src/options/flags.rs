@@ -12,7 +12,7 @@ use super::{AssignError, RunOptions, UnknownNameError};
 /// The keys of the options that have a flag of the same name, separated by spaces.
 const KEYS_WITH_FLAGS: &str = "availability concurrency duplicate explore \
     init_timeout key_count latency latency_dist lenient level liveness loss max_txn_length \
-    max_writes_per_key nemesis nemesis_interval nemesis_target node_count rate recovery \
+    max_writes_per_key nemesis nemesis_interval nemesis_target node_count rate recovery rounds \
     stop_on_violation time_limit timeout topology without";
 
 /// Maelstrom's name for the option `level`.

@@ -33,8 +33,8 @@ pub(crate) use flags::MAELSTROM_LEVEL_KEY;
 pub use flags::{argument_name, canonical_key};
 pub use keywords::{LatencyDist, Liveness, NemesisTarget, Topology};
 pub use range::{
-    MAX_DURATION_MS, MAX_DURATION_S, MAX_NODES, MAX_POINTS, MAX_RATE, MAX_SEEDS, MIN_POSITIVE,
-    OutOfRangeError,
+    MAX_DURATION_MS, MAX_DURATION_S, MAX_NODES, MAX_POINTS, MAX_RATE, MAX_ROUNDS, MAX_SEEDS,
+    MIN_POSITIVE, OutOfRangeError,
 };
 pub use source_text::SourceText;
 
@@ -58,9 +58,14 @@ pub struct RunOptions {
     pub concurrency: Concurrency,
     /// Total operations per second across all clients. 0 disables client operations.
     pub rate: f64,
-    /// Duration of the workload, in seconds.
+    /// Duration of the workload, in seconds. With `rounds`, it limits each round.
     #[serde(with = "Seconds::<f64>")]
     pub time_limit: f64,
+    /// Number of rounds, for a workload that requires convergence. Each round draws its own length,
+    /// load and faults, and ends with final reads. The faults default to those of the workload.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = MAX_ROUNDS))]
+    pub rounds: Option<u32>,
     /// Mean latency between nodes, in milliseconds. By default, each message has a random latency
     /// of up to 10 ms, and each link delivers messages in order.
     #[serde(with = "Millis::<Option<f64>>")]
@@ -108,6 +113,11 @@ pub struct RunOptions {
     /// a time such as `2030-06-01T12:00:00Z`. Defaults to 2024-01-01.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub date: Option<StartDate>,
+    /// The time by which each machine has been up for longer than the next, in seconds (virtual
+    /// time only). By default, the monotonic clocks of all nodes agree.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(with = "Seconds::<Option<f64>>")]
+    pub uptime_gap: Option<f64>,
     /// The network topology that the broadcast workload sends to the nodes.
     pub topology: Topology,
     /// Fraction of all operations that must succeed, even during faults: `total`, or a number from
@@ -125,7 +135,7 @@ pub struct RunOptions {
     /// workload's level.
     #[serde(alias = "consistency_models")]
     pub level: Option<ConsistencyModels>,
-    /// Probability that a message between nodes is dropped.
+    /// Probability that a message between nodes is dropped, until the faults heal.
     pub loss: f64,
     /// Probability that a message between nodes is delivered twice.
     pub duplicate: f64,
@@ -178,6 +188,7 @@ impl Default for RunOptions {
             concurrency: Concurrency::PerNode(1),
             rate: 5.0,
             time_limit: 60.0,
+            rounds: None,
             latency: None,
             latency_dist: LatencyDist::Constant,
             nemesis: Vec::new(),
@@ -192,6 +203,7 @@ impl Default for RunOptions {
             unsynced_boot: false,
             file_system: FileSystem::Ext4,
             date: None,
+            uptime_gap: None,
             topology: Topology::Grid,
             availability: None,
             key_count: None,
@@ -272,7 +284,7 @@ impl RunOptions {
     /// Returns whether the options ask for any fault to be injected.
     #[must_use]
     pub fn has_faults(&self) -> bool {
-        !self.nemesis.is_empty() || self.power_at_sync.is_some()
+        !self.nemesis.is_empty() || self.power_at_sync.is_some() || self.rounds.is_some()
     }
 
     /// Like [`Self::with_defaults`], but keeps the workload file, and also keeps an option that is

@@ -16,11 +16,15 @@ pub const MAX_RATE: f64 = 1e9;
 pub const MIN_POSITIVE: f64 = 1e-6;
 /// The maximum number of nemesis intervals in a run.
 const MAX_FAULTS: f64 = 1e5;
+/// The maximum of `uptime_gap`. With the most nodes, the first one has been up for five years.
+const MAX_UPTIME_GAP_S: f64 = 86_400.0;
 /// The maximum number of points for a suite item.
 pub const MAX_POINTS: u32 = 1_000_000;
 
 /// Maximum number of nodes in a run.
 pub const MAX_NODES: usize = 2000;
+/// The maximum number of rounds in a run.
+pub const MAX_ROUNDS: u32 = 1000;
 /// The maximum number of seeds, and therefore runs, for a suite item.
 pub const MAX_SEEDS: u32 = 10_000;
 
@@ -74,6 +78,12 @@ impl RunOptions {
         check("concurrency", self.client_count() as f64, 1.0..=10_000.0)?;
         check("rate", self.rate, 0.0..=1e6)?;
         check("time_limit", self.time_limit, DURATIONS_S)?;
+        if let Some(rounds) = self.rounds {
+            check("rounds", rounds.into(), 1.0..=MAX_ROUNDS.into())?;
+        }
+        if let Some(gap) = self.uptime_gap {
+            check("uptime_gap", gap, 0.0..=MAX_UPTIME_GAP_S)?;
+        }
         if let Some(latency) = self.latency {
             check("latency", latency, 0.0..=MAX_MS)?;
         }

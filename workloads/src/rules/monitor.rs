@@ -452,6 +452,10 @@ impl Monitor<Vec<CheckResult>> for RulesMonitor<'_> {
         }
     }
 
+    fn on_next_round(&mut self) {
+        self.final_ops.clear();
+    }
+
     fn on_interrupt(&mut self) {
         self.is_interrupted = true;
     }

@@ -23,7 +23,7 @@ pub(crate) struct Rule {
     /// The time window, which extends backward or forward depending on the condition.
     pub(super) within_ns: Option<u64>,
     /// Whether only the last pass of final operations counts.
-    pub(super) is_eventual: bool,
+    pub(crate) is_eventual: bool,
     /// Variables that are embedded in a string in some pattern. For these, `7` and `"7"` are equal.
     pub(super) interpolated_variables: BTreeSet<VarName>,
 }

@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn suites_take_under_a_minute_besides_their_long_outage() {
+    fn suites_take_under_a_minute_besides_their_long_outage_and_search() {
         // Complete courses and rare Raft bugs need minutes of run time, which take seconds in
         // virtual time.
         let long = ["raft", "gossip-glomers", "maelstrom"];
@@ -114,7 +114,7 @@ mod tests {
             let total_s: f64 = suite
                 .items
                 .iter()
-                .filter(|item| item.id != "long-outage")
+                .filter(|item| item.id != "long-outage" && item.id != "search")
                 .map(duration_s)
                 .sum();
             assert!(total_s < 60.0, "{}: {total_s}", suite.name);

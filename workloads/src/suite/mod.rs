@@ -149,7 +149,7 @@ pub struct RunItem {
     /// The options of each run.
     #[serde(flatten)]
     pub options: RunOptions,
-    /// Number of runs (1 to 10000), or a list of seeds.
+    /// Number of runs (1 to 10000), or a list of seeds. Defaults to 1, or with `rounds` to [1, 2].
     #[serde(default)]
     pub seeds: Seeds,
     /// The expected verdict of every run. Use `invalid` for a program that should fail.
@@ -194,6 +194,11 @@ pub enum Seeds {
 }
 
 impl Seeds {
+    /// Returns the seeds of a search, whose result must not depend on the seed of the command.
+    fn fixed() -> Self {
+        Self::List(vec![Seed(1), Seed(2)])
+    }
+
     /// Returns the list of seeds. For a count, they are derived from `first`, the seed of the
     /// `grade` command.
     #[must_use]
@@ -289,6 +294,7 @@ impl Suite {
                 .collect();
             if name == FAULT_FREE_ITEM {
                 options.nemesis.clear();
+                options.rounds = None;
             }
 
             let mut run_count = RUNS_PER_ITEM;

@@ -7,7 +7,6 @@ use checker::Verdict;
 use super::{Item, ItemKind, RunItem, Seeds};
 use crate::loader::scenarios::scenario_of;
 use crate::options::Concurrency;
-use crate::random::Seed;
 use crate::workload::{CheckKind, Workload};
 
 const ID: &str = "races";
@@ -26,6 +25,7 @@ pub(super) fn item_for(workload: &Arc<Workload>) -> Option<Item> {
     let mut options = scenario_of(workload).run_options();
     options.without = others.iter().map(|check| check.name.clone()).collect();
     options.nemesis.clear();
+    options.rounds = None;
     options.explore = Some(4);
     // Any other task may depend on its load, such as on one client for each node.
     if workload.is_from_maelstrom() {
@@ -44,7 +44,7 @@ pub(super) fn item_for(workload: &Arc<Workload>) -> Option<Item> {
         visibility: None,
         kind: ItemKind::Run(Box::new(RunItem {
             options,
-            seeds: Seeds::List(vec![Seed(1), Seed(2)]),
+            seeds: Seeds::fixed(),
             expect: Verdict::Valid,
             files: Vec::new(),
         })),

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use toml::Table;
 
-use super::RunItem;
+use super::{RunItem, Seeds};
 use crate::loader::registry::workload_by_name;
 use crate::loader::scenarios::{
     ScenarioResolver, extend_scenario, load_scenario, nested, scenario_of,
@@ -133,6 +133,9 @@ impl RawRun {
             .unwrap_or_default();
         run.options = run.options.resolve(cursor, &defaults);
         run.options.workload = defaults.workload;
+        if run.options.rounds.is_some() && !cursor.contains_key("seeds") {
+            run.seeds = Seeds::fixed();
+        }
 
         if let Some(scenario) = scenario {
             if let Err(error) = scenario.workload.validate_check_names(&run.options.without) {

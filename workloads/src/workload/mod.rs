@@ -78,6 +78,8 @@ pub struct Workload {
     pub variants: VariantTables,
     /// The requests that nodes must complete.
     pub availability: AvailabilityRule,
+    /// The faults that a correct program must survive. Rounds and campaigns draw from them.
+    pub faults: Vec<Fault>,
     /// The built-in workload whose messages this one uses: the one that it extends, or itself.
     pub(crate) base: Option<&'static str>,
     pub(crate) operations: Arc<Operations>,
@@ -100,6 +102,7 @@ impl Workload {
             requirements: Vec::new(),
             variants: VariantTables::new(),
             availability: AvailabilityRule::default(),
+            faults: Fault::defaults(),
             base: None,
             operations: Arc::default(),
             custom_generator: None,
@@ -242,6 +245,21 @@ impl Workload {
                 guarantee.converges_without_reads()
             }
             _ => false,
+        })
+    }
+
+    /// Returns whether the nodes may disagree for a while, but must agree in the final reads.
+    #[must_use]
+    pub fn requires_convergence(&self) -> bool {
+        let setup = &RunSetup {
+            options: &self.options,
+            node_ids: &self.options.node_ids(),
+        };
+        self.checks.iter().any(|check| match &check.kind {
+            CheckKind::Guarantee(spec) => spec.guarantee.level == Level::Eventual,
+            CheckKind::Monitor(create) => create(setup).is_eventual(),
+            CheckKind::Rule(rule) => rule.is_eventual,
+            CheckKind::ConfiguredMonitor(_) | CheckKind::CustomModel(_) => false,
         })
     }
 

@@ -77,27 +77,18 @@ impl Clients<'_> {
         self.generator.next_final_op(pass, read_step, context)
     }
 
-    /// Invokes one step of the updates that follow the first convergence. Returns false if no
-    /// client has one.
-    pub(crate) fn invoke_updates(
+    /// Invokes one step of the workload's updates in the closing round. Returns false if no client
+    /// has one.
+    pub(crate) fn invoke_closing_step(
         &mut self,
         cx: &mut Context<'_>,
         nodes: &[Node],
         step: u32,
     ) -> bool {
-        // Replicas may converge once by luck, and then stop replicating.
-        let tests_liveness =
-            cx.plan.options.needs_write_on_each_node() && self.workload.converges_without_reads();
-
         let mut has_ops = false;
         for client in self.ids() {
-            let op = if tests_liveness && step == 0 {
-                self.draw_nonzero_update(cx, client)
-            } else {
-                let context = self.generator_context(cx, client);
-                self.generator.next_final_update(step, context)
-            };
-            if let Some(op) = op {
+            let context = self.generator_context(cx, client);
+            if let Some(op) = self.generator.next_closing_op(step, context) {
                 self.invoke(cx, nodes, client, op, true);
                 has_ops = true;
             }

@@ -237,17 +237,20 @@ impl<'a> Clients<'a> {
 
     /// Schedules each client's first operation after a random delay.
     pub(super) fn on_main_phase(&mut self, cx: &mut Context<'_>) {
+        self.generator.on_round_start(cx.round.key_count);
         if self.scripts.is_some() {
             for client in self.ids() {
                 self.schedule_scripted_op(cx, client);
             }
             return;
         }
-        if cx.plan.options.rate == 0.0 {
+        if cx.round.rate == 0.0 {
             return;
         }
 
+        let seed = cx.round.seed(cx.plan.seed);
         for client in self.ids() {
+            self.all[client.0].random = ClientRandom::new(seed, client.0);
             let gap_ns = self.sample_interval_ns(cx, client) / 2;
             self.all[client.0].next_op_ns = cx.now_ns + gap_ns;
             self.schedule_op(cx, client);
@@ -256,7 +259,7 @@ impl<'a> Clients<'a> {
 
     /// Samples the interval between two operations of a client: uniform in [0, 2 * mean).
     fn sample_interval_ns(&mut self, cx: &Context<'_>, client: ClientId) -> TimeNs {
-        let mean_ns = self.all.len() as f64 / cx.plan.options.rate * 1e9;
+        let mean_ns = self.all.len() as f64 / cx.round.rate * 1e9;
         (self.all[client.0].random.pace.next_f64() * 2.0 * mean_ns) as TimeNs
     }
 
@@ -339,12 +342,15 @@ impl<'a> Clients<'a> {
         {
             at_ns -= (at_ns - start_ns) % self.burst_period_ns(cx);
         }
-        cx.timers
-            .schedule(at_ns.max(cx.now_ns), Timer::Client(client));
+        // A later timer could fire in the next round.
+        if matches!(cx.phase, Phase::Main { end_ns } if at_ns <= end_ns) {
+            cx.timers
+                .schedule(at_ns.max(cx.now_ns), Timer::Client(client));
+        }
     }
 
     fn burst_period_ns(&self, cx: &Context<'_>) -> TimeNs {
-        let period_ns = self.all.len() as f64 / cx.plan.options.rate * 1e9 / 2.0;
+        let period_ns = self.all.len() as f64 / cx.round.rate * 1e9 / 2.0;
         (period_ns as TimeNs).max(1)
     }
 

@@ -19,7 +19,7 @@ use super::context::Context;
 use super::ids::FaultId;
 use super::recorder::Message;
 use super::router::streams::Route;
-use super::{Output, TimeNs, Timer};
+use super::{TimeNs, Timer};
 use crate::plan::{AwaitedEvent, Plan, PlannedFault, Trigger, Until};
 pub(super) use power::record_lost_changes;
 
@@ -213,11 +213,11 @@ impl<'a> Nemesis<'a> {
 
     /// Schedules the faults whose times count from the start of the main phase, which is now.
     pub(super) fn on_main_phase(&mut self, cx: &mut Context<'_>) {
-        if self.plan.can_lose_power() && !self.plan.options.unsynced_boot {
-            cx.outputs.push(Output::SyncDisks);
-        }
+        self.awaited_events.clear();
+        self.triggers.disarm();
 
-        for (id, fault) in self.planned() {
+        let round = cx.round.number;
+        for (id, fault) in self.planned().filter(|(_, fault)| fault.round == round) {
             match fault.trigger {
                 Trigger::MainPhase => cx.schedule_in(fault.begin_ns, Timer::FaultStart(id)),
                 Trigger::Boot => schedule_end(cx, id),
@@ -342,7 +342,8 @@ impl<'a> Nemesis<'a> {
     /// outside the main phase.
     pub(super) fn start(&mut self, cx: &mut Context<'_>, id: FaultId) -> Vec<NemesisAction> {
         record_trigger(cx, id);
-        let is_allowed = cx.is_main_phase() || self.fault(id).outlasts_main_phase();
+        let is_due = cx.is_main_phase() && self.fault(id).round == cx.round.number;
+        let is_allowed = is_due || self.fault(id).outlasts_main_phase();
         // A fault that waits for a sync has a second timer, for its timeout.
         if !is_allowed || self.started.contains(&id) {
             return Vec::new();

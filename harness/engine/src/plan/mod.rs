@@ -9,6 +9,7 @@ mod omitted_ops;
 mod power;
 mod reduce;
 mod rolling;
+mod rounds;
 mod scenario;
 mod script;
 mod targets;
@@ -31,6 +32,7 @@ use workloads::{LoadError, ModelLauncher, RunOptions, Scenario, resolve_scenario
 pub use events::AwaitedEvent;
 pub use nemesis::{PlannedFault, Trigger, Until};
 pub use omitted_ops::OmittedOps;
+pub use rounds::Round;
 pub use script::PlannedRequest;
 pub use targets::{Aim, RareMessage};
 pub use trust::Trust;
@@ -56,7 +58,10 @@ pub struct Plan {
     pub options: RunOptions,
     /// The processes and the clients.
     pub layout: Layout,
-    /// All faults, ordered by start time.
+    /// The rounds, if the option `rounds` has drawn them. Otherwise there is a single one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rounds: Vec<Round>,
+    /// All faults, ordered by round and start time.
     pub faults: Vec<PlannedFault>,
     /// The requests of a shrunk run, if they replace those of the generator.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -163,8 +168,14 @@ impl Plan {
     /// # Errors
     ///
     /// Fails if the options are invalid, or request a network fault for a single node.
-    pub fn generate(bin: Vec<String>, seed: Seed, options: RunOptions) -> Result<Self, PlanError> {
-        let scenario = validate_options(&options)?;
+    pub fn generate(
+        bin: Vec<String>,
+        seed: Seed,
+        mut options: RunOptions,
+    ) -> Result<Self, PlanError> {
+        options.nemesis = validate_options(&options)?.random_faults(&options);
+        let scenario = resolve_scenario(&options)?;
+        let round_count = options.rounds.filter(|_| scenario.has_rounds(&options));
         let layout = scenario.layout(&options)?;
         let conflicts = scenario.find_conflicts(&layout, &options);
         if let Some(conflict) = conflicts.into_iter().next() {
@@ -183,6 +194,7 @@ impl Plan {
             seed,
             options,
             layout,
+            rounds: Vec::new(),
             faults: Vec::new(),
             script: Vec::new(),
             omitted_ops: OmittedOps::default(),
@@ -196,7 +208,13 @@ impl Plan {
         };
         plan.faults = plan.scheduled_faults(resolve_scenario(&plan.options)?)?;
 
-        let mut random_faults = plan.random_schedule();
+        let mut random_faults = match round_count {
+            Some(count) => {
+                plan.rounds = plan.draw_rounds(count);
+                plan.draw_round_faults()
+            }
+            None => plan.random_schedule(),
+        };
         plan.aim_faults(&mut random_faults)?;
         plan.overlap_tests(&mut random_faults);
         plan.faults.extend(random_faults);
@@ -211,9 +229,10 @@ impl Plan {
         Ok(plan)
     }
 
-    /// Orders the faults by start time. Faults that start together keep their order.
+    /// Orders the faults by round and start time. Faults that start together keep their order.
     fn sort_faults(&mut self) {
-        self.faults.sort_by_key(|fault| fault.begin_ns);
+        self.faults
+            .sort_by_key(|fault| (fault.round, fault.begin_ns));
     }
 
     /// Creates the checks for a run of this plan.
@@ -248,6 +267,7 @@ impl Plan {
             bin: _,
             // These only schedule messages and faults.
             seed: _,
+            rounds: _,
             faults: _,
             script: _,
             omitted_ops: _,

@@ -12,6 +12,9 @@ use super::{Aim, Plan, RareMessage, power};
 /// A fault and its time window, in nanoseconds since its trigger.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct PlannedFault {
+    /// The number of the round whose main phase it belongs to.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub round: u32,
     /// The time at which the fault is injected.
     pub begin_ns: u64,
     /// The time at which the fault is healed.
@@ -41,6 +44,7 @@ impl PlannedFault {
     /// Returns a fault of the nemesis with an empty time window at the start of the main phase.
     pub(super) fn new(fault: Fault, action: FaultAction) -> Self {
         Self {
+            round: 0,
             begin_ns: 0,
             end_ns: 0,
             trigger: Trigger::MainPhase,
@@ -128,7 +132,7 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 const NANOS_PER_SEC: f64 = 1e9;
 
 /// The time for which a random rolling restart keeps each node down.
-const ROLLING_DOWNTIME_NS: f64 = 0.2 * NANOS_PER_SEC;
+pub(super) const ROLLING_DOWNTIME_NS: f64 = 0.2 * NANOS_PER_SEC;
 
 /// The fraction of the main phase after which no random fault starts.
 const LAST_START_FRACTION: f64 = 0.95;
@@ -219,6 +223,16 @@ impl Plan {
 
     /// Samples a fault of this kind, without its time window.
     pub(super) fn sample_fault(&self, kind: Fault, random: &mut RandomStream) -> PlannedFault {
+        self.sample_scaled_fault(kind, delay_scale(&self.options), random)
+    }
+
+    /// Like [`Self::sample_fault`], with the factor that stretches any delay.
+    pub(super) fn sample_scaled_fault(
+        &self,
+        kind: Fault,
+        delay_scale: f64,
+        random: &mut RandomStream,
+    ) -> PlannedFault {
         let hosts = self.linked_hosts();
         let count = if kind.targets_nodes() {
             self.options.node_count
@@ -227,7 +241,7 @@ impl Plan {
         };
         let mut sampler = FaultSampler {
             node_count: count,
-            delay_scale: delay_scale(&self.options),
+            delay_scale,
             random,
         };
         let SampledFault { action, partition } = sampler.sample(kind);

@@ -34,7 +34,7 @@ impl Plan {
         }
     }
 
-    /// Returns a copy whose main phase lasts `limit_ms`. Faults that extend past the limit are
+    /// Returns a copy whose rounds last at most `limit_ms`. Faults that extend past the limit are
     /// truncated or removed.
     #[must_use]
     pub fn with_time_limit_ms(&self, limit_ms: u64) -> Self {
@@ -48,6 +48,9 @@ impl Plan {
         }
 
         let mut plan = self.with_faults(faults);
+        for round in &mut plan.rounds {
+            round.length_ns = round.length_ns.min(end_ns);
+        }
         plan.options.time_limit = limit_ms as f64 / 1000.0;
         plan.has_reduced_load |= plan.options.time_limit < self.options.time_limit;
         plan
@@ -88,7 +91,11 @@ impl Plan {
 
         let old_clients = self.options.client_count().max(1);
         let new_clients = plan.options.client_count();
-        plan.options.rate *= new_clients as f64 / old_clients as f64;
+        let share = new_clients as f64 / old_clients as f64;
+        plan.options.rate *= share;
+        for round in &mut plan.rounds {
+            round.rate *= share;
+        }
         plan
     }
 

@@ -21,6 +21,7 @@ impl Plan {
         }
         scenario.script(&self.layout, &self.options, self.seed)?;
         self.validate_script()?;
+        self.validate_rounds()?;
 
         for (index, fault) in self.faults.iter().enumerate() {
             let target_count = match fault.action.node_fault() {

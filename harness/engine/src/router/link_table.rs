@@ -45,6 +45,17 @@ impl<T: Default> LinkTable<T> {
         }
     }
 
+    /// Restarts the random streams of all links, unless they already have this seed.
+    pub(super) fn reseed(&mut self, seed: Seed) {
+        if seed == self.seed {
+            return;
+        }
+        self.seed = seed;
+        for (&link, entry) in &mut self.links {
+            entry.random = link_stream(seed, &self.names, link);
+        }
+    }
+
     /// Returns a link's state and random stream, creating them on first use.
     pub(super) fn get_or_init(&mut self, link: usize) -> &mut LinkEntry<T> {
         self.links.entry(link).or_insert_with(|| {

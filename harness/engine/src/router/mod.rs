@@ -18,6 +18,7 @@ use workloads::options::{LatencyDist, RunOptions};
 use workloads::random::RandomStream;
 use workloads::scenario::PROBE_NAME;
 
+use super::context::Context;
 use super::recorder::Message;
 use super::{NS_PER_MS, TimeNs};
 use crate::plan::Plan;
@@ -63,6 +64,7 @@ pub(super) struct Router {
     latency: Latency,
     /// Whether a message waits for earlier ones that a fault has delayed.
     keeps_order: bool,
+    /// The probability of a loss without any fault. It is 0 while the nodes recover.
     loss: f64,
     duplicate: f64,
     queued_bytes: usize,
@@ -197,6 +199,16 @@ impl Router {
             in_flight: 0,
             sequence: 0,
         }
+    }
+
+    /// Starts the random loss of a round, and gives its links their own random streams.
+    pub(super) fn on_main_phase(&mut self, cx: &Context<'_>) {
+        self.loss = cx.plan.options.loss;
+        self.links.reseed(cx.round.seed(cx.plan.environment_seed()));
+    }
+
+    pub(super) fn end_random_loss(&mut self) {
+        self.loss = 0.0;
     }
 
     /// Returns the endpoint index of a service.

@@ -44,6 +44,11 @@ pub(crate) struct RunFlags {
     #[arg(allow_negative_numbers = true)]
     time_limit: Option<f64>,
 
+    /// Search in N rounds, each with its own length, load and faults, and each followed by final
+    /// reads. For workloads that require convergence. --time-limit then limits each round.
+    #[arg(long, value_name = "N")]
+    rounds: Option<u32>,
+
     /// Mean latency between nodes (bare number: ms) [default: a random delay of up to 10ms, or
     /// 0.25ms on sockets]
     #[arg(long, value_name = "DURATION", value_parser = Millis::<f64>::parse)]
@@ -98,7 +103,7 @@ pub(crate) struct RunFlags {
     #[arg(long, alias = "consistency-models", value_name = "LEVELS")]
     level: Vec<ConsistencyModels>,
 
-    /// Probability that a message between nodes is lost [default: 0]
+    /// Probability that a message between nodes is lost, until the faults heal [default: 0]
     #[arg(long, value_name = "P", allow_negative_numbers = true)]
     loss: Option<f64>,
 
@@ -251,6 +256,7 @@ impl RunFlags {
             concurrency: self.concurrency.unwrap_or(default.concurrency),
             rate: self.rate.unwrap_or(default.rate),
             time_limit: self.time_limit.unwrap_or(default.time_limit),
+            rounds: self.rounds.or(default.rounds),
             latency: self.latency.or(default.latency),
             latency_dist: self.latency_dist.unwrap_or(default.latency_dist),
             nemesis,
@@ -300,7 +306,7 @@ mod tests {
     use crate::run::{ExecutionMode, test_command};
 
     /// Two values for every option. The first is not the default.
-    const VALUES: [(&str, &str, &str); 40] = [
+    const VALUES: [(&str, &str, &str); 42] = [
         ("availability", "0.5", "'total'"),
         ("concurrency", "7", "'2n'"),
         ("date", "'today'", "'2030-06-01'"),
@@ -332,6 +338,7 @@ mod tests {
         ("power_at_sync", "0", "12"),
         ("rate", "0", "100.5"),
         ("recovery", "0", "2.5"),
+        ("rounds", "3", "1000"),
         ("scans", "true", "false"),
         ("service_failure", "0.1", "0"),
         ("services", "false", "true"),
@@ -340,6 +347,7 @@ mod tests {
         ("timeout", "100", "1"),
         ("topology", "'tree4'", "'grid'"),
         ("unsynced_boot", "true", "false"),
+        ("uptime_gap", "100", "0.5"),
         ("without", "['progress']", "['availability', 'progress']"),
     ];
 

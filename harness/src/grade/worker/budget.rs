@@ -36,7 +36,8 @@ impl TimeBudget {
         for request in request.with_nested() {
             for item in &request.suite.items {
                 if let ItemKind::Run(run) = &item.kind {
-                    let count = run.seeds.expand(request.seed).len() as f64;
+                    let rounds = f64::from(run.options.rounds.unwrap_or(1));
+                    let count = rounds * run.seeds.expand(request.seed).len() as f64;
                     let length = Duration::from_secs_f64(count * run.options.time_limit);
                     self.limit = self.limit.saturating_add(length);
                 }

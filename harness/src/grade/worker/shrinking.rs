@@ -26,7 +26,7 @@ const WORK_PER_GRADE: f64 = 120.0;
 struct Failure {
     cause: ItemCause,
     program: Program,
-    /// The run that is the cheapest to shrink.
+    /// The run with the lowest [`rank`].
     run: VerdictDocument,
 }
 
@@ -88,7 +88,7 @@ fn find_failures(
 
         let is_same = |known: &&mut Failure| known.cause == item.cause && known.program == *program;
         match failures.iter_mut().find(is_same) {
-            Some(known) if estimate_search(run) < estimate_search(&known.run) => {
+            Some(known) if rank(run) < rank(&known.run) => {
                 known.run = run.clone();
             }
             Some(_) => {}
@@ -100,6 +100,12 @@ fn find_failures(
         }
     }
     failures
+}
+
+/// Prefers a run without thread switches, which distract from a plain mistake, and then the one
+/// that is the cheapest to shrink.
+fn rank(run: &VerdictDocument) -> (bool, f64) {
+    (!run.options["explore"].is_null(), estimate_search(run))
 }
 
 /// Replaces the run in its item, and in those of the nested suites that repeat it.

@@ -27,12 +27,14 @@ const MESSAGES_PER_UNIT: f64 = 500.0;
 const NODE_SECONDS_PER_UNIT: f64 = 50.0;
 
 /// The steps that remove what a reader would have to skip. Times do not make a report longer.
-const STEPS: [ShrinkStep; 12] = [
+const STEPS: [ShrinkStep; 14] = [
+    ShrinkStep::Rounds,
     ShrinkStep::AllFaults,
     ShrinkStep::Nodes,
     ShrinkStep::FairSchedule,
     ShrinkStep::Witness,
     ShrinkStep::Prefix,
+    ShrinkStep::Suffix,
     ShrinkStep::Keys,
     ShrinkStep::Script,
     ShrinkStep::Functions,
@@ -58,7 +60,7 @@ impl Budget {
             && is_repeatable(run)
             && !has_sockets
             && run.stats.ops.invoked > 0
-            && 2.0 * work_of(run) <= self.work.min(WORK_PER_FAILURE)
+            && 2.0 * work_of_one_round(run) <= self.work.min(WORK_PER_FAILURE)
     }
 }
 
@@ -70,7 +72,13 @@ fn is_repeatable(run: &VerdictDocument) -> bool {
 
 /// Returns a number that is proportional to the work of bisecting the operations of `run`.
 pub(crate) fn estimate_search(run: &VerdictDocument) -> f64 {
-    work_of(run) * (run.stats.ops.invoked as f64 + 1.0).log2()
+    work_of_one_round(run) * (run.stats.ops.invoked as f64 + 1.0).log2()
+}
+
+/// Estimates the work of the first candidate, which has a single round.
+fn work_of_one_round(run: &VerdictDocument) -> f64 {
+    let starts = run.nodes.len() as f64;
+    starts + (work_of(run) - starts) / run.stats.rounds.unwrap_or(1).max(1) as f64
 }
 
 fn work_of(run: &VerdictDocument) -> f64 {
@@ -112,7 +120,7 @@ fn search(
     }
 
     let target = Target::from_checks(&run.checks).expect("the run has failed");
-    let trace = collector.finish(&run.checks);
+    let trace = collector.finish(&run.checks, run.stats.rounds);
     let mut shrinker = Shrinker::new(recorded.plan.clone(), trace).for_failure(&target);
     let mut trials = Trials {
         runner: CandidateRunner {

@@ -18,6 +18,8 @@ use super::{OperationId, RunTrace};
 /// operations takes the most runs, so it starts from the shortest main phase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, VariantArray)]
 pub enum ShrinkStep {
+    /// Keeps only the round that has failed, or else as few as possible.
+    Rounds,
     /// Removes all faults at once.
     AllFaults,
     /// Removes nodes.
@@ -28,6 +30,8 @@ pub enum ShrinkStep {
     Witness,
     /// Removes the operations after the last one of the anomaly.
     Prefix,
+    /// Keeps only the last few operations, whose loss no later one can have repaired.
+    Suffix,
     /// Keeps only the operations on the keys of the anomaly.
     Keys,
     /// Does the same with a script of their requests. A generator that depends on responses would
@@ -56,10 +60,12 @@ impl ShrinkStep {
     pub(super) fn part(self) -> &'static str {
         match self {
             Self::AllFaults | Self::FaultKinds | Self::Faults => "faults",
+            Self::Rounds => "rounds",
             Self::Nodes => "nodes",
             Self::FairSchedule | Self::Switches => "thread switches",
             Self::Witness
             | Self::Prefix
+            | Self::Suffix
             | Self::Keys
             | Self::Script
             | Self::Functions
@@ -75,10 +81,12 @@ impl ShrinkStep {
         let size = PlanSize::new(plan, trace.operations.len());
         match self {
             Self::AllFaults | Self::FaultKinds | Self::Faults => size.faults.to_string(),
+            Self::Rounds => plan.rounds.len().max(1).to_string(),
             Self::Nodes => size.nodes.to_string(),
             Self::TimeLimit => size.format_time_limit(),
             Self::Witness
             | Self::Prefix
+            | Self::Suffix
             | Self::Keys
             | Self::Script
             | Self::Functions
@@ -100,6 +108,11 @@ const TIME_LIMIT_PARTS: u64 = 16;
 /// The number of equal units by which the duration of a fault is reduced.
 const FAULT_DURATION_PARTS: u64 = 4;
 
+/// The schedules with which a round is tried alone. Even ones also draw other losses.
+const ROUND_VARIATIONS: [u32; 4] = [0, 2, 4, 6];
+/// The numbers of last operations that are tried alone.
+const SUFFIX_LENGTHS: [usize; 3] = [2, 8, 32];
+
 /// Simplifications of the network, starting with the most aggressive.
 const NETWORK_REDUCTIONS: &[fn(&Plan) -> Plan] = &[
     |plan| plan.with_default_latency().with_reliable_network(),
@@ -117,6 +130,7 @@ impl ShrinkStep {
     /// Minimizes this step's part of the plan, testing each candidate with `fails`.
     pub(super) fn reduce(self, plan: &Plan, trace: &RunTrace, fails: TryEdit<'_>) {
         match self {
+            Self::Rounds => shrink_rounds(plan, trace, fails),
             Self::AllFaults => {
                 fails(&Plan::without_faults);
             }
@@ -126,7 +140,10 @@ impl ShrinkStep {
             }
             Self::Witness => keep_only(&trace.select(|op| op.is_witness), trace, fails),
             Self::Prefix => keep_only(&trace.up_to_witness(), trace, fails),
+            Self::Suffix => keep_suffix(trace, fails),
             Self::Keys => keep_only(&trace.select(|op| op.has_witness_key), trace, fails),
+            // The times of a script count from the start of a single round.
+            Self::Script if !plan.rounds.is_empty() => {}
             Self::Script => {
                 if let Some(script) = trace.script_of_witness_keys() {
                     fails(&|plan| plan.with_script(script.clone()));
@@ -162,6 +179,40 @@ impl ShrinkStep {
             Self::Switches => shrink_list(&trace.switches, |switches| {
                 fails(&|plan| plan.with_switches(switches))
             }),
+        }
+    }
+}
+
+/// Tries the last round alone. Its nodes start with other timers than in the middle of a run, so
+/// the failure may need another schedule. It may also need the data of earlier rounds.
+fn shrink_rounds(plan: &Plan, trace: &RunTrace, fails: TryEdit<'_>) {
+    let started = &plan.rounds[..trace.rounds.min(plan.rounds.len())];
+    let Some((&last, earlier)) = started.split_last() else {
+        return;
+    };
+
+    for variation in ROUND_VARIATIONS {
+        if fails(&|plan| plan.with_rounds(&[last]).nearby(variation)) {
+            return;
+        }
+    }
+    if fails(&|plan| plan.with_rounds(started)) {
+        shrink_list(earlier, |kept| {
+            fails(&|plan| plan.with_rounds(&[kept, &[last]].concat()))
+        });
+    }
+}
+
+/// Tries ever longer suffixes, if the anomaly has only final reads to point to.
+fn keep_suffix(trace: &RunTrace, fails: TryEdit<'_>) {
+    if trace.operations.iter().any(|op| op.is_witness) {
+        return;
+    }
+    let all = trace.select(|_| true);
+    for length in SUFFIX_LENGTHS {
+        if 2 * length > all.len() || fails(&|plan| plan.with_operations(&all[all.len() - length..]))
+        {
+            return;
         }
     }
 }

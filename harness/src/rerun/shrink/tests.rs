@@ -227,7 +227,7 @@ fn no_retry_bug_shrinks_to_one_fault_and_one_operation() {
         let mut watcher = |event: &workloads::Event| collector.on_event(event);
         let report = crate::run::simulate_plan(plan, "broadcast", Some("no-retry"), &mut watcher);
         let checks = report.expect("a run").checks;
-        (collector.finish(&checks), checks)
+        (collector.finish(&checks, None), checks)
     };
 
     let (trace, checks) = attempt(&plan);

@@ -36,6 +36,8 @@ pub struct RunTrace {
     pub switches: Vec<(u64, u64)>,
     /// The indices of the planned faults that never started.
     pub idle_faults: BTreeSet<usize>,
+    /// The number of drawn rounds that have started.
+    pub rounds: usize,
 }
 
 impl RunTrace {
@@ -155,9 +157,10 @@ impl<'a> TraceCollector<'a> {
         self.operations.insert(op.index, issued);
     }
 
-    /// Returns the trace of a run with these results, without thread switches.
+    /// Returns the trace of a run with these results, in which `rounds` drawn rounds have started.
+    /// It has no thread switches.
     #[must_use]
-    pub fn finish(mut self, checks: &[CheckResult]) -> RunTrace {
+    pub fn finish(mut self, checks: &[CheckResult], rounds: Option<usize>) -> RunTrace {
         let worst = VerdictDocument::primary_failure(checks);
         let anomaly = worst.and_then(|check| check.anomalies.first());
         let witness = BTreeSet::from_iter(anomaly.iter().flat_map(|anomaly| &anomaly.ops));
@@ -176,6 +179,7 @@ impl<'a> TraceCollector<'a> {
             operations: self.operations.into_values().collect(),
             switches: Vec::new(),
             idle_faults: self.idle_faults,
+            rounds: rounds.unwrap_or(0),
         }
     }
 }

@@ -129,6 +129,11 @@ impl NodeClock {
         self.wall_start_ns = self.wall_start_ns.saturating_add_signed(ns);
     }
 
+    /// Advances the monotonic clock, as if the machine had booted earlier.
+    pub(crate) fn add_uptime(&mut self, ns: u64) {
+        self.monotonic_base_ns += ns;
+    }
+
     /// Applies `skew` from `now_ns` on. Only the wall clock jumps: it is reset to the correct time
     /// plus the new offset. The monotonic clock keeps its accumulated drift.
     pub(crate) fn set_skew(&mut self, skew: ClockSkew, now_ns: TimeNs) {

@@ -63,6 +63,8 @@ impl Nodes {
             node.clock.shift_wall_clock(
                 settings.start_date_ns.cast_signed() - DEFAULT_DATE_NS.cast_signed(),
             );
+            node.clock
+                .add_uptime((count - 1 - index) as u64 * settings.uptime_gap_ns);
             nodes.push(node);
         }
 

@@ -53,6 +53,9 @@ fn operation_counts(stats: &Stats, duration_s: f64) -> String {
 
 fn operation_lines(stats: &Stats, duration_s: f64) -> Vec<String> {
     let mut lines = vec![operation_counts(stats, duration_s)];
+    if let Some(rounds) = stats.rounds {
+        lines.push(pluralize(rounds, "round"));
+    }
     if stats.during_faults > 0 {
         let overlapping = pluralize(stats.during_faults, "op");
         lines.push(format!("{overlapping} overlapped a fault"));

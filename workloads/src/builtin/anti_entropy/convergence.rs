@@ -141,6 +141,12 @@ impl Monitor for ConvergenceCheck {
         }
     }
 
+    fn on_next_round(&mut self) {
+        self.state.clear_reads();
+        self.digests.clear();
+        self.unmerged.clear();
+    }
+
     fn is_eventual(&self) -> bool {
         true
     }

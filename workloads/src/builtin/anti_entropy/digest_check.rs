@@ -160,6 +160,10 @@ impl Monitor for DigestCheck {
         }
     }
 
+    fn is_violated(&self) -> bool {
+        !self.anomalies.is_empty()
+    }
+
     fn finish(&mut self) -> CheckResult {
         let pass_summary = "Digests matched if and only if the sets were equal.";
         let anomalies = std::mem::take(&mut self.anomalies);

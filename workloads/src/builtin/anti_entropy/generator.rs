@@ -30,6 +30,9 @@ const COLLISIONS: [[[u64; 2]; 2]; 2] = [
     [[134_196, 135_460], [133_172, 136_484]],
 ];
 
+/// An element that the first node gets just before its set is offered to the others.
+const EXTRA_ELEMENT: u64 = 4_000_037;
+
 /// The operation generator for the `anti-entropy` workload.
 pub(super) struct AntiEntropyGenerator {
     node_count: usize,
@@ -46,8 +49,8 @@ pub(super) struct AntiEntropyGenerator {
     /// Whether nodes had exchanged any messages when the current pass of final operations started.
     nodes_communicate: bool,
     in_final_phase: bool,
-    /// Whether the operations from `collision_probes` were sent. They follow the first pass in
-    /// which all nodes list equal sets.
+    /// Whether the probes of the digests were sent. They follow the first pass in which all nodes
+    /// list equal sets.
     has_probed: bool,
     /// Whether the clients follow a script. The final phase then does not test the digests.
     is_scripted: bool,
@@ -71,6 +74,8 @@ enum FinalOp {
     Digest,
     /// Sends a digest-only sync with the digest of the node at this index.
     Compare(usize),
+    /// Sends the first node's digest and elements, including [`EXTRA_ELEMENT`].
+    OfferSuperset,
 }
 
 impl AntiEntropyGenerator {
@@ -162,8 +167,14 @@ impl AntiEntropyGenerator {
             4 => on_every_node(FinalOp::List),
             5 if !self.has_probed && self.has_equal_sets() => {
                 self.has_probed = true;
-                nodes.map(collision_probes).collect()
+                vec![[FinalOp::Push([EXTRA_ELEMENT].into()), FinalOp::Digest].into()]
             }
+            6 if !self.is_scripted => {
+                let mut queues = on_every_node(FinalOp::OfferSuperset);
+                queues[0].clear();
+                queues
+            }
+            7 => nodes.map(collision_probes).collect(),
             _ => return None,
         };
         Some(queues)
@@ -172,6 +183,13 @@ impl AntiEntropyGenerator {
     /// Returns the elements that `node` last listed in this pass.
     fn final_list(&self, node: usize) -> Option<&BTreeSet<u64>> {
         self.final_states.get(&node)?.list.as_ref()
+    }
+
+    /// Returns the digest that `node` last returned in this pass, or else a fake one.
+    fn final_digest(&mut self, node: usize) -> Value {
+        let state = self.final_states.get(&node);
+        let digest = state.and_then(|state| state.digest.clone());
+        digest.unwrap_or_else(|| self.next_fake_digest())
     }
 
     /// Returns whether there are several nodes, and all listed the same elements in this pass.
@@ -261,6 +279,11 @@ impl AntiEntropyGenerator {
 }
 
 impl Generator for AntiEntropyGenerator {
+    fn on_round_start(&mut self, _: usize) {
+        self.steps = StepScheduler::default();
+        self.in_final_phase = false;
+    }
+
     fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
         let slot = process.slot;
         self.op_counts[slot] += 1;
@@ -324,10 +347,11 @@ impl Generator for AntiEntropyGenerator {
             FinalOp::List => sync_op(&self.next_fake_digest(), Some(&BTreeSet::new())),
             FinalOp::Push(list) => sync_op(&self.next_fake_digest(), Some(&list)),
             FinalOp::Digest => digest_op(),
-            FinalOp::Compare(node) => {
-                let state = self.final_states.get(&node);
-                let digest = state.and_then(|state| state.digest.clone());
-                sync_op(&digest.unwrap_or_else(|| self.next_fake_digest()), None)
+            FinalOp::Compare(node) => sync_op(&self.final_digest(node), None),
+            FinalOp::OfferSuperset => {
+                let mut list = self.final_list(0).cloned().unwrap_or_default();
+                list.insert(EXTRA_ELEMENT);
+                sync_op(&self.final_digest(0), Some(&list))
             }
         })
     }

@@ -94,8 +94,8 @@ impl SyncCheck {
             return Some(Anomaly::new(AnomalyKind::WrongMatch, summary).with_op(op));
         }
 
+        let interner = &self.tracker.interner;
         if let Some(observed) = self.digests.find_collision(&digest, bounds) {
-            let interner = &self.tracker.interner;
             let summary = format!(
                 "Wrong digest comparison: {node} reported a match for digest {remote}, but {} \
                  returned that digest in op {} for a set containing {}. {node}'s set is {}.",
@@ -103,6 +103,22 @@ impl SyncCheck {
                 observed.op + 1,
                 interner.format_set(&observed.bounds.certain),
                 interner.format_set(&bounds.certain),
+            );
+            return Some(wrong_match_anomaly(summary, op, observed));
+        }
+
+        let sent = self.remote_messages(op).unwrap_or_default();
+        let new_elements = self.tracker.new_elements(node, &sent);
+        let before = SetBounds {
+            certain: bounds.certain.clone(),
+            possible: bounds.possible.difference(&new_elements),
+        };
+        if let Some(observed) = self.digests.find_collision(&digest, &before) {
+            let summary = format!(
+                "Wrong digest comparison: {node} reported a match for digest {remote}, although it \
+                 did not have {} until this request. Compare the digests before you add \
+                 remote_messages.",
+                interner.format_set(&observed.bounds.certain.difference(&before.possible)),
             );
             return Some(wrong_match_anomaly(summary, op, observed));
         }
@@ -324,6 +340,10 @@ impl Monitor for SyncCheck {
                 _ => {}
             }
         }
+    }
+
+    fn is_violated(&self) -> bool {
+        !self.anomalies.is_empty()
     }
 
     fn finish(&mut self) -> CheckResult {

@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::elements::{BitSet, ElementInterner};
 use crate::builtin::op_fields::array_items;
 use crate::builtin::restarts::Restarts;
-use crate::event::Event;
+use crate::event::{Event, MessageEventKind};
 
 /// Bounds on a node's set during an operation. The node had all of `certain` at the invocation, and
 /// at most `possible` at the completion. Sets only grow, so the operation observed a set between
@@ -56,6 +56,8 @@ pub(super) struct SetTracker {
     pub(super) attempted: BitSet,
     /// All elements that some node has acknowledged.
     pub(super) acknowledged: BitSet,
+    /// The elements that clients had sent when a node last received a message from another.
+    spread: BitSet,
     nodes: BTreeMap<String, NodeSets>,
     /// For each process, the lower bound at the invocation of its pending operation.
     pending: BTreeMap<u64, BitSet>,
@@ -94,7 +96,13 @@ impl SetTracker {
         match event {
             Event::Invoke(op) => self.on_invoke(op),
             Event::Complete(op) => return Some(self.on_complete(op)),
-            Event::Message(message) => self.nodes_communicate |= message.is_internal,
+            Event::Message(message) if message.is_internal => {
+                self.nodes_communicate = true;
+                if message.kind == MessageEventKind::Deliver {
+                    self.spread.clone_from(&self.attempted);
+                }
+            }
+            Event::Message(_) => {}
             Event::Fault(_) | Event::Node(_) => self.restarts.on_event(event),
         }
         None
@@ -169,6 +177,16 @@ impl SetTracker {
         node.certain.union_with(&confirmed);
         self.acknowledged.union_with(&confirmed);
         bounds
+    }
+
+    /// Returns the elements of a pending or just completed sync that `node` cannot have had before.
+    pub(super) fn new_elements(&self, node: &str, sent: &BitSet) -> BitSet {
+        let Some(sets) = self.nodes.get(node) else {
+            return BitSet::default();
+        };
+        let unseen = sent.difference(&self.spread).difference(&sets.certain);
+        let is_sent_once = |id: &usize| sets.request_counts.get(id) == Some(&1);
+        unseen.iter().filter(is_sent_once).collect()
     }
 
     /// Returns the number of `elements` that only one request can have brought to `node`.

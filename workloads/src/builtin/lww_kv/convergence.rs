@@ -54,8 +54,8 @@ impl ConvergenceCheck {
     }
 
     /// Checks all keys. For keys that test timestamp ties, values are compared only if `with_ties`
-    /// is set. `has_converged` sets it, so that the final phase continues while nodes disagree.
-    /// `finish` does not, because the `ties` check reports that disagreement.
+    /// is set. The final phase must continue while nodes disagree on them, but the `ties` check
+    /// reports that disagreement.
     fn check(&self, with_ties: bool) -> Findings {
         let mut findings = Findings::default();
         for key in self.writes.keys() {
@@ -158,12 +158,16 @@ impl Monitor for ConvergenceCheck {
         }
     }
 
+    fn on_next_round(&mut self) {
+        self.state.clear_reads();
+    }
+
     fn is_eventual(&self) -> bool {
         true
     }
 
     fn has_converged(&self) -> bool {
-        self.check(true).has_converged()
+        self.check(self.checks_ties).has_converged()
     }
 
     fn finish(&mut self) -> CheckResult {

@@ -28,6 +28,8 @@ pub(super) struct LwwKvGenerator {
     node_count: usize,
     client_count: usize,
     keys: Keys,
+    /// The number of keys of each kind that the current round writes.
+    active_keys: usize,
     /// The keys of a script, which replace `keys`.
     scripted_keys: BTreeSet<String>,
     /// Number of operations generated for each client slot.
@@ -59,6 +61,7 @@ impl LwwKvGenerator {
             node_count: setup.node_ids.len(),
             client_count,
             keys: Keys::new(setup.options.key_count),
+            active_keys: usize::MAX,
             scripted_keys: BTreeSet::new(),
             op_counts: vec![0; client_count],
             values: ValueGenerator::new(client_count),
@@ -70,6 +73,10 @@ impl LwwKvGenerator {
             nodes_communicate: false,
             final_reads: BTreeMap::new(),
         }
+    }
+
+    fn sample_active_key<'a>(&self, keys: &'a [String], random: &mut RandomStream) -> &'a str {
+        sample_key(&keys[..keys.len().min(self.active_keys)], random)
     }
 
     fn generate_read(&self, random: &mut RandomStream) -> GeneratedOp {
@@ -126,7 +133,9 @@ impl LwwKvGenerator {
         let jitter = random.below(MAX_TS_JITTER);
         let unique = (op_count + jitter) * MAX_TS_JITTER + jitter;
         let ts = BASE_TS + unique * self.client_count as u64 + slot as u64;
-        let key = sample_key(&self.keys.merge_only, random).to_owned();
+        let key = self
+            .sample_active_key(&self.keys.merge_only, random)
+            .to_owned();
         // Repeat a value sometimes: a merge must adopt a newer timestamp even if the value is
         // unchanged.
         let value = if random.random_ratio(1, 3) {
@@ -238,10 +247,18 @@ impl LwwKvGenerator {
 }
 
 impl Generator for LwwKvGenerator {
+    fn on_round_start(&mut self, key_count: usize) {
+        self.active_keys = key_count;
+        self.steps = StepScheduler::default();
+        self.in_final_phase = false;
+    }
+
     fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
         let op_count = self.op_counts[process.slot];
         self.op_counts[process.slot] += 1;
-        let key = sample_key(&self.keys.written, random).to_owned();
+        let key = self
+            .sample_active_key(&self.keys.written, random)
+            .to_owned();
         let generated = match random.below(100) {
             0..30 => Some(self.generate_read(random)),
             30..52 => self.generate_relay_merge(process, random),
@@ -313,7 +330,7 @@ impl Generator for LwwKvGenerator {
         })
     }
 
-    fn next_final_update(&mut self, step: u32, process: ClientContext) -> Option<GeneratedOp> {
+    fn next_closing_op(&mut self, step: u32, process: ClientContext) -> Option<GeneratedOp> {
         if step > 0 || process.slot >= self.node_count || !self.scripted_keys.is_empty() {
             return None;
         }

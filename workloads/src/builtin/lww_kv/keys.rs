@@ -6,8 +6,8 @@ use crate::client::values::nth_key;
 const MERGE_ONLY_KEY_COUNT: usize = 3;
 /// Number of keys whose two entries have the same timestamp.
 pub(super) const TIE_KEY_COUNT: usize = 6;
-/// Number of tie keys that are written in the main phase. The others are written at the start of
-/// the final phase.
+/// Number of tie keys that are written in the main phase. The closing round writes the
+/// others.
 pub(super) const MAIN_PHASE_TIE_KEY_COUNT: usize = 3;
 /// Number of keys that are never written.
 const UNWRITTEN_KEY_COUNT: usize = 2;

@@ -64,6 +64,14 @@ impl Monitor for TiesCheck {
         }
     }
 
+    fn on_next_round(&mut self) {
+        self.final_reads.clear();
+    }
+
+    fn is_violated(&self) -> bool {
+        !self.anomalies.is_empty()
+    }
+
     fn is_optional(&self) -> bool {
         self.node_count == 1
     }

@@ -1,6 +1,7 @@
 //! The `updated` check: a merge must count exactly the entries that changed the store.
 
 use std::cmp::Ordering;
+use std::collections::BTreeSet;
 
 use checker::formatting::truncate;
 use checker::history::{Invocation, Operation};
@@ -22,16 +23,40 @@ const MAX_MERGE_CHARS: usize = 200;
 /// can replicate in the background.
 ///
 /// An entry with the same timestamp as the stored one can only count as old if ties are checked,
-/// because a node may break ties by its own rule.
+/// because a node may break ties by its own rule, such as by the sender. No such rule lets an entry
+/// win twice, so a client's repetition of its own merge is always old.
 #[derive(Debug, Default)]
 pub(super) struct UpdatedCheck {
     checks_ties: bool,
     tracker: WriteTracker,
+    /// The entries of the acknowledged merges.
+    merged: BTreeSet<MergedEntry>,
     anomalies: AnomalyCollector,
     merges: u64,
     exact_merges: u64,
     entries_merged: u64,
     entries_updated: u64,
+}
+
+/// An entry that a client has sent to a node.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct MergedEntry {
+    process: u64,
+    node: String,
+    key: String,
+    /// All of its fields, as JSON.
+    fields: String,
+}
+
+impl MergedEntry {
+    fn new(merge: &Invocation, key: &str) -> Self {
+        Self {
+            process: merge.process,
+            node: merge.node.clone(),
+            key: key.to_owned(),
+            fields: merge.value[key].to_string(),
+        }
+    }
 }
 
 /// The entries of one merge, classified by their effect on the store.
@@ -139,13 +164,15 @@ impl UpdatedCheck {
         let mut effect = MergeEffect::default();
         for (key, entry) in merge_entries(merge) {
             effect.entry_count += 1;
+            let is_first_merge = self.merged.insert(MergedEntry::new(merge, key));
             let register = self.tracker.register_mut(key);
             if register.is_newest(&entry.ts, merge.index) {
                 effect.new.push(key);
             } else if let Some(bound) = bounds.get(key) {
                 let is_old = match entry.ts.cmp(&bound.ts) {
                     Ordering::Less => true,
-                    Ordering::Equal => self.checks_ties && !register.may_have_tie(&entry.ts),
+                    Ordering::Equal if register.may_have_tie(&entry.ts) => false,
+                    Ordering::Equal => self.checks_ties || !is_first_merge,
                     Ordering::Greater => false,
                 };
                 if is_old {

@@ -298,6 +298,12 @@ impl Monitor for ConvergenceMonitor {
         }
     }
 
+    fn on_next_round(&mut self) {
+        for log in self.keys.values_mut() {
+            log.final_reads.clear();
+        }
+    }
+
     fn on_interrupt(&mut self) {
         self.is_interrupted = true;
     }

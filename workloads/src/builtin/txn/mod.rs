@@ -114,6 +114,10 @@ fn txn_op(micro_ops: Vec<Value>) -> GeneratedOp {
 }
 
 impl Generator for TxnGenerator {
+    fn on_round_start(&mut self, _: usize) {
+        self.readers.clear();
+    }
+
     fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
         let length = random.between(1, self.max_length.into());
         let micro_ops = (0..length)

@@ -4,12 +4,12 @@
 use std::collections::BTreeSet;
 
 use checker::ModelKind;
-use checker::history::{Invocation, Operation};
+use checker::history::Operation;
 use checker::models::MvResponse;
 use checker::report::{CheckResult, Evidence};
 use serde_json::{Value, json};
 
-use super::keys::is_shared;
+use super::keys::{CONTESTED_KEY, is_shared};
 use super::wire::{Sibling, put_outcome, returned_siblings};
 use crate::builtin::final_state::{FinalState, Findings, Version};
 use crate::builtin::op_fields::op_key;
@@ -20,15 +20,14 @@ use crate::timeline::FaultTimeline;
 /// The greatest clock entry that the model accepts. Only a faulty node returns a greater one.
 const MAX_CLOCK_ENTRY: u64 = (1 << 62) - 1;
 
-/// Checks each shared key as an eventually consistent `mv-register`, at the end of the run and
-/// before the final phase resolves the key. Nodes that never communicate are exempt.
+/// Checks each shared key as an eventually consistent `mv-register`. Nodes that never communicate
+/// are exempt.
 #[derive(Debug)]
 pub(super) struct ConvergenceCheck {
     state: FinalState<Sibling>,
     keys: BTreeSet<String>,
     node_count: usize,
     nodes_communicate: bool,
-    findings: Findings,
 }
 
 impl Version for Sibling {
@@ -53,7 +52,6 @@ impl ConvergenceCheck {
             keys: BTreeSet::new(),
             node_count: nodes.len(),
             nodes_communicate: false,
-            findings: Findings::default(),
         }
     }
 }
@@ -65,17 +63,9 @@ impl Monitor for ConvergenceCheck {
 
     fn on_event(&mut self, event: &Event, _: &FaultTimeline) {
         match event {
-            Event::Invoke(op) => self.on_invoke(op),
             Event::Complete(op) => self.on_complete(op),
             Event::Message(message) => self.nodes_communicate |= message.is_internal,
-            Event::Fault(_) | Event::Node(_) => {}
-        }
-    }
-
-    fn on_invoke(&mut self, op: &Invocation) {
-        // Clients resolve a key once the nodes agree on it, so check the agreed state now.
-        if op.is_final && op.f == "kv_resolve" && self.keys.contains(op_key(op)) {
-            self.state.check(op_key(op), encode, &mut self.findings);
+            Event::Invoke(_) | Event::Fault(_) | Event::Node(_) => {}
         }
     }
 
@@ -99,10 +89,15 @@ impl Monitor for ConvergenceCheck {
             self.state.set_read(key, op, siblings);
         } else if let Some(sibling) = Sibling::from_value(&op.invocation.value)
             && op.is_ok()
+            && key != CONTESTED_KEY
             && (f == "kv_resolve" || put_outcome(op) != Some(MvResponse::Rejected))
         {
             self.state.push_update(key, op, sibling);
         }
+    }
+
+    fn on_next_round(&mut self) {
+        self.state.clear_reads();
     }
 
     fn is_eventual(&self) -> bool {
@@ -126,7 +121,7 @@ impl Monitor for ConvergenceCheck {
     }
 
     fn finish(&mut self) -> CheckResult {
-        let mut findings = std::mem::take(&mut self.findings);
+        let mut findings = Findings::default();
         if !self.nodes_communicate {
             self.keys.clear();
         }

@@ -10,7 +10,7 @@ use protocol::{Expected, Reply, Request};
 use serde_json::{Value, json};
 
 use super::clocks::ClockGenerator;
-use super::keys::{KeySpace, KeyState, is_shared};
+use super::keys::{CONTESTED_KEY, KeySpace, KeyState, is_shared};
 use super::requests::{expected_status, get_op, parse_get_response, parse_put_response, write_op};
 use super::wire::{Sibling, is_rejection_code};
 use crate::builtin::op_fields::key_str;
@@ -27,6 +27,8 @@ pub(super) struct VectorKvGenerator {
     nodes: usize,
     clients: usize,
     keys: KeySpace,
+    /// The number of keys of each kind that the current round uses.
+    active_keys: usize,
     /// The keys of a script, each with the clocks of its writes.
     scripted_clocks: BTreeMap<String, Vec<VectorClock>>,
     key_states: BTreeMap<String, KeyState>,
@@ -40,13 +42,15 @@ pub(super) struct VectorKvGenerator {
     final_clocks: BTreeMap<(String, usize), Vec<VectorClock>>,
 }
 
-/// The follow-up operations that one client has planned.
+/// The follow-up operations that one client has planned, and its own knowledge.
 #[derive(Debug, Default)]
 struct ClientState {
     /// The key to resolve next.
     to_resolve: Option<String>,
     /// The key to get next.
     to_get: Option<String>,
+    /// The clocks of [`CONTESTED_KEY`] that this client has read or written.
+    contested: KeyState,
 }
 
 impl VectorKvGenerator {
@@ -57,6 +61,7 @@ impl VectorKvGenerator {
             nodes,
             clients,
             keys: KeySpace::new(clients, nodes),
+            active_keys: usize::MAX,
             scripted_clocks: BTreeMap::new(),
             key_states: BTreeMap::new(),
             slots: (0..clients).map(|_| ClientState::default()).collect(),
@@ -71,12 +76,13 @@ impl VectorKvGenerator {
 
     fn sample_key(&self, process: ClientContext, random: &mut RandomStream) -> String {
         let share = random.below(100);
-        let keys = match share {
+        let mut keys = match share {
             0..50 => KeySpace::private(process.slot),
             // Nodes that have been silent so far may replicate later.
             50..75 if self.nodes > 1 => KeySpace::shared(),
             _ => self.keys.node_local(process.node),
         };
+        keys.truncate(self.active_keys);
         random.choose(&keys).cloned().unwrap_or_default()
     }
 
@@ -108,11 +114,27 @@ impl VectorKvGenerator {
         let clocks = self.clock_generator(slot);
         let state = self.key_states.entry(key.to_owned()).or_default();
         let random = random.unwrap_or(&mut self.final_random);
-        // The task does not say what becomes of a sibling that a resolve does not dominate.
         let clock = clocks.dominate_all(state, random);
         state.record_attempt(&clock);
         let value = self.values.next_string(slot, key);
         write_op("kv_resolve", "kv_resolve_ok", key, &value, &clock)
+    }
+
+    /// Generates an operation on [`CONTESTED_KEY`]. A write dominates all that its client has seen.
+    fn contest(&mut self, slot: usize, random: &mut RandomStream) -> GeneratedOp {
+        let (f, reply_kind) = match random.below(3) {
+            0 => return get_op(CONTESTED_KEY),
+            1 => ("kv_put", "kv_put_ok"),
+            _ => ("kv_resolve", "kv_resolve_ok"),
+        };
+        self.key_states.entry(CONTESTED_KEY.to_owned()).or_default();
+
+        let clocks = self.clock_generator(slot);
+        let state = &mut self.slots[slot].contested;
+        let clock = clocks.dominate_all(state, random);
+        state.record_attempt(&clock);
+        let value = self.values.next_string(slot, CONTESTED_KEY);
+        write_op(f, reply_kind, CONTESTED_KEY, &value, &clock)
     }
 
     /// Returns the keys that a client reads in the final phase. Every client reads its private
@@ -122,6 +144,7 @@ impl VectorKvGenerator {
         if slot < self.reader_count() {
             keys.extend(self.keys.node_local(slot));
             keys.extend(KeySpace::shared());
+            keys.push(CONTESTED_KEY.to_owned());
         }
 
         keys.retain(|key| self.key_states.contains_key(key));
@@ -148,7 +171,7 @@ impl VectorKvGenerator {
             let has_siblings = self
                 .final_read(&key, node)
                 .is_some_and(|clocks| clocks.len() > 1);
-            if is_assigned && has_siblings && self.has_agreement(&key) {
+            if is_assigned && has_siblings && key != CONTESTED_KEY && self.has_agreement(&key) {
                 resolves.push(key);
             }
         }
@@ -173,7 +196,10 @@ impl VectorKvGenerator {
 
     fn record_get(&mut self, process: ClientContext, key: &str, siblings: &[Sibling]) {
         let clock_generator = self.clock_generator(process.slot);
-        let state = self.key_states.entry(key.to_owned()).or_default();
+        let state = match key {
+            CONTESTED_KEY => &mut self.slots[process.slot].contested,
+            _ => self.key_states.entry(key.to_owned()).or_default(),
+        };
         for sibling in siblings {
             // Skip malformed clocks. No client wrote them, so the `siblings` check reports them.
             if clock_generator.is_well_formed(&sibling.clock) {
@@ -199,6 +225,12 @@ impl VectorKvGenerator {
 }
 
 impl Generator for VectorKvGenerator {
+    fn on_round_start(&mut self, key_count: usize) {
+        self.active_keys = key_count;
+        self.steps = StepScheduler::default();
+        self.is_final_phase = false;
+    }
+
     fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
         let client = &mut self.slots[process.slot];
         let to_resolve = client.to_resolve.take();
@@ -212,6 +244,10 @@ impl Generator for VectorKvGenerator {
         {
             client.to_get = Some(key.clone());
             return Some(self.resolve(&key, process.slot, Some(random)));
+        }
+
+        if self.nodes > 1 && random.random_ratio(1, 4) {
+            return Some(self.contest(process.slot, random));
         }
 
         let key = self.sample_key(process, random);
@@ -271,7 +307,7 @@ impl Generator for VectorKvGenerator {
         Some(get_op(&key?))
     }
 
-    fn next_final_update(&mut self, step: u32, process: ClientContext) -> Option<GeneratedOp> {
+    fn next_closing_op(&mut self, step: u32, process: ClientContext) -> Option<GeneratedOp> {
         if !self.scripted_clocks.is_empty() {
             return None;
         }
@@ -308,6 +344,7 @@ impl Generator for VectorKvGenerator {
                 // The specification does not define the status of a resolve that leaves siblings.
                 match reply.get("status").and_then(Value::as_str) {
                     Some("resolved") => {}
+                    Some(status) if key == CONTESTED_KEY => return Ok(json!({"status": status})),
                     Some("conflict") if state.stored.len() > 1 => {}
                     _ => return Err(expected_status(&["resolved"])),
                 }
@@ -338,8 +375,9 @@ impl Generator for VectorKvGenerator {
         op: &GeneratedOp,
         reply: &Reply,
     ) -> OpOutcome {
+        let is_contested = !op.is_read_only && key_str(op.key.as_ref()) == CONTESTED_KEY;
         match reply.error_code() {
-            Some(code) if op.f == "kv_put" && is_rejection_code(code) => {
+            Some(code) if (op.f == "kv_put" || is_contested) && is_rejection_code(code) => {
                 let text = reply
                     .get("text")
                     .and_then(Value::as_str)

@@ -11,6 +11,11 @@ const PRIVATE_KEY_COUNT: usize = 3;
 /// Number of keys that clients of all nodes write.
 const SHARED_KEY_COUNT: usize = 3;
 
+/// The shared key whose clients know only what their own node has returned. Its resolves may
+/// therefore be concurrent with other writes. The task does not say what becomes of such a sibling,
+/// but all nodes must agree on it.
+pub(super) const CONTESTED_KEY: &str = "shared-contested";
+
 /// The key names of a run: private to a client, local to a node, or shared.
 #[derive(Debug)]
 pub(super) struct KeySpace {

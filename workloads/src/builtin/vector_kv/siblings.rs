@@ -11,7 +11,7 @@ use checker::report::{AnomalyCollector, CheckResult, Evidence};
 
 use super::anomalies;
 use super::key_history::{ConfirmedState, KeyHistory};
-use super::keys::is_shared;
+use super::keys::{CONTESTED_KEY, is_shared};
 use super::wire::{Sibling, put_outcome, returned_siblings};
 use crate::builtin::op_fields::op_key;
 use crate::client::generator::RunSetup;
@@ -22,7 +22,7 @@ const PRUNE_INTERVAL: usize = 256;
 
 /// The monitor for the `siblings` check. A key that only one node's clients use is checked as a
 /// linearizable multi-value register. For a shared key, a response may depend on which writes have
-/// reached the node.
+/// reached the node. Any sibling of the contested key may disappear.
 #[derive(Debug, Default)]
 pub(super) struct SiblingsCheck {
     nodes: Vec<String>,
@@ -90,6 +90,17 @@ impl SiblingsCheck {
             let reason = anomalies::describe_relation(&before.stored, &sibling.clock);
             let anomaly = anomalies::wrong_status(op, sibling, &status, &possible, reason);
             self.anomalies.push(anomaly);
+        }
+    }
+
+    /// Checks only that a list has written siblings, none of which dominates another.
+    fn on_contested(&mut self, op: &Operation) {
+        match Sibling::from_value(&op.invocation.value) {
+            None => self.on_get(op, &ConfirmedState::default()),
+            Some(sibling) if !op.is_ok() => {
+                key_history(&mut self.keys, &op.invocation).on_write_error(op, &sibling);
+            }
+            Some(_) => {}
         }
     }
 
@@ -184,6 +195,7 @@ impl Monitor for SiblingsCheck {
             .expect("every operation is invoked before it completes");
         let f = &op.invocation.f;
         match Sibling::from_value(&op.invocation.value) {
+            _ if op_key(&op.invocation) == CONTESTED_KEY => self.on_contested(op),
             Some(sibling) if f == "kv_resolve" => self.on_resolve(op, &sibling),
             Some(sibling) if f != "kv_get" => self.on_put(op, &sibling, &before),
             _ => self.on_get(op, &before),

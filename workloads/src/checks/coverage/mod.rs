@@ -81,7 +81,9 @@ impl<'a> Coverage<'a> {
 
         Self {
             faults: FaultCoverage::new(scenario, options, layout, permanent),
-            recovery: layout.has_network.then(|| RecoveryTimer::new(layout)),
+            recovery: layout
+                .has_network
+                .then(|| RecoveryTimer::new(options, layout)),
             // With `power_at_sync = 0`, syncs are only counted.
             needs_faults: !options.nemesis.is_empty()
                 || options.power_at_sync > Some(0)

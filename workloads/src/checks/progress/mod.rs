@@ -407,6 +407,10 @@ impl Monitor for ProgressCheck {
         }
     }
 
+    fn on_next_round(&mut self) {
+        self.final_by_node.clear();
+    }
+
     fn on_interrupt(&mut self) {
         self.is_interrupted = true;
     }

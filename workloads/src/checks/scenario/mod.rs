@@ -3,6 +3,7 @@
 mod decision;
 mod describe;
 mod outage;
+mod refusals;
 mod task_check;
 mod tasks;
 
@@ -27,6 +28,7 @@ pub(super) struct ScenarioResults<'a> {
     scenario: &'a Scenario,
     pub(super) is_graded: bool,
     outages: outage::Outages,
+    refusals: refusals::Refusals,
     /// The IDs of all copies of the process that each check is about.
     copies: Vec<Vec<String>>,
     outcomes: Vec<Outcome>,
@@ -54,6 +56,7 @@ impl<'a> ScenarioResults<'a> {
             scenario,
             is_graded: false,
             outages: outage::Outages::new(layout),
+            refusals: refusals::Refusals::new(layout),
             copies: scenario.checks.iter().map(copies_of).collect(),
             outcomes: Vec::new(),
             replacements: Vec::new(),
@@ -67,6 +70,7 @@ impl<'a> ScenarioResults<'a> {
             Event::Node(event) => self.on_node_event(event, faults),
             Event::Message(message) if !self.scenario.checks.is_empty() => {
                 self.outages.on_message(message);
+                self.refusals.on_message(message);
             }
             _ => {}
         }
@@ -124,6 +128,10 @@ impl<'a> ScenarioResults<'a> {
                     CheckResult::unknown(&check.name, "The run was stopped before this check ran.")
                 }
             };
+            // A check of the traffic is about responses, and a negated one may expect a refusal.
+            if !check.is_negated && !matches!(check.target, CheckTarget::Traffic(_)) {
+                self.refusals.explain(&mut result);
+            }
 
             result.score = Some(Score {
                 max_points: check.points,

@@ -1,10 +1,11 @@
 //! Checks a program's output against a transcript case.
 
 use checker::Verdict;
+use checker::formatting::truncate;
 use serde::Serialize;
 
 use super::assign::{Candidates, assign_lines};
-use super::dialogue::message_type;
+use super::dialogue::{describe_message, message_type};
 use super::difference::{Difference, differences};
 use super::expected::{ActualLine, ExpectedLine};
 use super::nearest::find_nearest;
@@ -31,7 +32,7 @@ pub struct TranscriptResult {
     pub missing: Vec<MissingLine>,
     /// Whether all required output has appeared, so that more output cannot improve the verdict.
     pub is_complete: bool,
-    /// The last requests after `init`, up to the one whose response is missing first, each
+    /// The last requests after `init`, up to the one whose response is wrong first, each
     /// followed by its response.
     #[serde(skip)]
     pub requests: Vec<String>,
@@ -100,16 +101,22 @@ impl Case {
         if let Some(error) = duplicates::find_duplicate_response(self, lines) {
             errors.push(error);
         }
+        let mut wrong_line = missing
+            .first()
+            .map(|first| self.expected[first.line - 1].json());
         for counted in &self.counted {
             let matches = self.matching_lines(&counted.line, lines, &bindings);
             is_complete &= matches.len() >= *counted.times.start();
             if !counted.times.contains(&matches.len()) {
                 errors.push(describe_wrong_count(counted, &matches, lines));
+                if counted.is_forbidden() {
+                    wrong_line.get_or_insert(lines[matches[0]].json.as_ref());
+                }
             }
         }
 
-        let requests = match missing.first() {
-            Some(first) => self.requests_until(&self.expected[first.line - 1], &bindings),
+        let requests = match wrong_line.flatten() {
+            Some(response) => self.requests_until(response, &bindings),
             None => Vec::new(),
         };
         let summary = self.summarize(
@@ -243,24 +250,38 @@ impl Case {
 
 /// Describes a number of `matches` that is out of range. They are indices into `lines`.
 fn describe_wrong_count(counted: &CountedLine, matches: &[usize], lines: &[ActualLine]) -> String {
+    let finding = if counted.is_forbidden() {
+        describe_forbidden_line(&lines[matches[0]], matches[0] + 1)
+    } else {
+        describe_count(counted, matches.len())
+    };
+    match &counted.explanation {
+        Some(explanation) => format!("{finding}. {explanation}"),
+        None => finding,
+    }
+}
+
+fn describe_forbidden_line(line: &ActualLine, number: usize) -> String {
+    match &line.json {
+        Some(message) if message_type(message).is_some() => {
+            format!("Wrong message: {}", describe_message(message))
+        }
+        _ => {
+            let text = truncate(&line.text, MAX_QUOTED_CHARS);
+            format!("Line {number} of stdout is not allowed: {text}")
+        }
+    }
+}
+
+fn describe_count(counted: &CountedLine, count: usize) -> String {
     let pattern = counted.line.describe(&OwnedBindings::default());
     let (min, max) = counted.times.clone().into_inner();
-    if max == 0 {
-        let first = matches[0];
-        let text: String = lines[first].text.chars().take(MAX_QUOTED_CHARS).collect();
-        return format!(
-            "line {} of stdout, `{text}`, matches the forbidden pattern {pattern}",
-            first + 1
-        );
-    }
-
     let expected = match (min, max) {
         (1, 1) => "one line".to_owned(),
         (_, usize::MAX) => format!("{min} or more lines"),
         _ if min == max => format!("{min} lines"),
         _ => format!("{min} to {max} lines"),
     };
-    let count = matches.len();
     format!("expected {expected} matching {pattern}, got {count}")
 }
 

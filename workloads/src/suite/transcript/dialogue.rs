@@ -4,7 +4,7 @@ use checker::formatting::{shorten_values, truncate};
 use serde_json::Value;
 
 use super::Case;
-use super::expected::{ActualLine, ExpectedLine, message_body};
+use super::expected::{ActualLine, message_body};
 use super::variables::is_response_to;
 use crate::syntax::pattern::OwnedBindings;
 
@@ -12,17 +12,8 @@ const MAX_REQUESTS: usize = 8;
 const MAX_MESSAGE_CHARS: usize = 300;
 
 impl Case {
-    /// Returns the last requests, up to the one that `expected` responds to. Returns none if it is
-    /// not a response.
-    pub(super) fn requests_until(
-        &self,
-        expected: &ExpectedLine,
-        bindings: &OwnedBindings,
-    ) -> Vec<Value> {
-        let Some(response) = expected.json() else {
-            return Vec::new();
-        };
-
+    /// Returns the last requests, up to that of `response`. Returns none if it is not a response.
+    pub(super) fn requests_until(&self, response: &Value, bindings: &OwnedBindings) -> Vec<Value> {
         let mut requests: Vec<Value> = Vec::new();
         for line in &self.input {
             if let Some(template) = self.scope.template(line) {
@@ -73,7 +64,7 @@ pub(super) fn message_type(message: &Value) -> Option<&str> {
 }
 
 /// Formats a message as its type and its payload.
-fn describe_message(message: &Value) -> String {
+pub(super) fn describe_message(message: &Value) -> String {
     let mut fields = message_body(message)
         .as_object()
         .cloned()

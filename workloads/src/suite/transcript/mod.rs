@@ -66,6 +66,13 @@ pub struct Case {
 pub struct CountedLine {
     line: ExpectedLine,
     times: RangeInclusive<usize>,
+    explanation: Option<String>,
+}
+
+impl CountedLine {
+    fn is_forbidden(&self) -> bool {
+        *self.times.end() == 0
+    }
 }
 
 fn non_blank_lines(text: &str) -> Vec<String> {

@@ -57,6 +57,8 @@ struct RawCount {
     line: Value,
     /// The expected count: a number, a range such as "2..4", or "2.." for at least two.
     times: Value,
+    /// The rule that a wrong count breaks, for the report.
+    explanation: Option<String>,
 }
 
 impl RawCase {
@@ -112,7 +114,11 @@ impl RawCount {
             cursor.error_at_substring("count", "times", message);
             return None;
         };
-        Some(CountedLine { line, times })
+        Some(CountedLine {
+            line,
+            times,
+            explanation: self.explanation.clone(),
+        })
     }
 }
 

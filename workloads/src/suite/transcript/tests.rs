@@ -78,8 +78,7 @@ fn checks_counted_and_forbidden_lines() {
     insta::assert_snapshot!(note(&[1; 4]), @r#"expected 2 to 3 lines matching {"n":1,...}, got 4"#);
     insta::assert_snapshot!(
         note(&[1, 1, 6]),
-        @"line 3 of stdout, `{\"n\":6}`, matches the forbidden pattern \
-          {\"n\":a value that is greater than 5,...}"
+        @r#"Line 3 of stdout is not allowed: {"n":6}"#
     );
 }
 

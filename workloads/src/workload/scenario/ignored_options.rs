@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::fault_kinds::FaultRequest;
 use super::transport::Transport;
 use super::{Scenario, TaskPhase};
-use crate::options::{NemesisTarget, RunOptions, canonical_key};
+use crate::options::{Liveness, NemesisTarget, RunOptions, canonical_key};
 use crate::syntax::toml_file::TableCursor;
 use crate::workload::Workload;
 
@@ -64,6 +64,14 @@ impl Scenario {
                 ignored.push(IgnoredOption { key, reason, scope });
             }
         }
+
+        if is_given("nemesis") && options.nemesis.is_empty() && self.has_rounds(options) {
+            ignored.push(IgnoredOption {
+                key: "nemesis".to_owned(),
+                reason: "it is empty, and rounds then draw the faults of the workload".to_owned(),
+                scope: Scope::Run,
+            });
+        }
         ignored
     }
 
@@ -74,6 +82,9 @@ impl Scenario {
         }
         if let Some(reason) = self.scenario_reason(key) {
             return Some((Scope::Scenario, reason.to_owned()));
+        }
+        if let Some(reason) = self.round_reason(key, options) {
+            return Some((Scope::Run, reason.to_owned()));
         }
         if let Some(reason) = self.run_reason(key, options) {
             return Some((Scope::Run, reason.to_owned()));
@@ -120,8 +131,14 @@ impl Scenario {
             {
                 Some("the scenario has no workload")
             }
-            "rate" | "key_count" if self.is_scripted() => {
+            "rate" | "key_count" | "rounds" if self.is_scripted() => {
                 Some("the [[request]] tables decide what is sent")
+            }
+            "rounds" if !self.faults.is_empty() => {
+                Some("the [[fault]] tables schedule a single round")
+            }
+            "rounds" if self.has_phase(TaskPhase::Test) || self.has_phase(TaskPhase::Final) => {
+                Some("the tests and the final tasks of a scenario run in a single round")
             }
             "recovery" if !awaits_recovery => {
                 Some("the scenario has no workload (a [[check]] waits for `within`)")
@@ -131,6 +148,30 @@ impl Scenario {
             }
             "services" | "service_failure" if self.transport != Some(Transport::Stdio) => {
                 Some("only nodes that use stdin and stdout can reach the services")
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns whether a run with `options` draws rounds.
+    #[must_use]
+    pub fn has_rounds(&self, options: &RunOptions) -> bool {
+        options.rounds.is_some()
+            && self.workload.requires_convergence()
+            && self.scenario_reason("rounds").is_none()
+            && self.round_reason("rounds", options).is_none()
+    }
+
+    fn round_reason(&self, key: &str, options: &RunOptions) -> Option<&'static str> {
+        match key {
+            "rounds" if options.power_at_sync.is_some() => {
+                Some("`power_at_sync` counts the syncs of a single round")
+            }
+            "rounds" if options.liveness == Some(Liveness::Majority) => {
+                Some("the faults of `liveness = \"majority\"` never heal")
+            }
+            "rate" | "nemesis_interval" | "nemesis_duration" if self.has_rounds(options) => {
+                Some("each round draws its own load and faults")
             }
             _ => None,
         }
@@ -170,7 +211,7 @@ impl Scenario {
     }
 
     fn fault_reason(&self, key: &str, options: &RunOptions) -> Option<String> {
-        let mut kinds = options.nemesis.clone();
+        let mut kinds = self.random_faults(options);
         for fault in &self.faults {
             if let FaultRequest::Nemesis(kind, _) = fault.effect {
                 kinds.push(kind);
@@ -251,6 +292,7 @@ impl Workload {
                 let level = levels.iter().find(|&&level| !self.supports_level(level))?;
                 &format!("cannot be checked against the level {}", level.as_str())
             }
+            "rounds" if !self.requires_convergence() => "does not require convergence",
             "key_count" if !self.generator_reads(key) => "has no adjustable number of keys",
             "max_writes_per_key" if !self.generator_reads(key) => "does not retire keys",
             "max_txn_length" if !self.generator_reads(key) => "has no transactions",

@@ -16,6 +16,7 @@ mod built_in;
 mod checks;
 mod clients;
 mod command;
+mod default_faults;
 mod defaults;
 mod environment;
 mod expected;

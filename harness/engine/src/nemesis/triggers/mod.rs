@@ -79,6 +79,11 @@ impl Triggers {
         }
     }
 
+    /// Gives up the faults that still wait for a message.
+    pub(super) fn disarm(&mut self) {
+        self.armed.clear();
+    }
+
     /// Records that `node` sends a shape. Returns the time since it last did, or `TimeNs::MAX`.
     fn record_shape(&mut self, node: usize, shape: u64, now_ns: TimeNs) -> TimeNs {
         if self.last_sent_ns.len() >= MAX_SHAPES {

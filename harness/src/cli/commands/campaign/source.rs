@@ -8,7 +8,7 @@ use std::sync::Arc;
 use clap::Args;
 use results::Exit;
 use workloads::Scenario;
-use workloads::campaign::{ProgramSpec, default_faults, write_file};
+use workloads::campaign::{ProgramSpec, write_file};
 use workloads::loader::FileLoader;
 use workloads::options::duration::Minutes;
 
@@ -122,7 +122,7 @@ impl SourceArgs {
         let mut options = self.run.to_options(&scenario.run_options())?;
         // Flags such as `--nemesis-target` apply to the campaign's default faults.
         if options.nemesis.is_empty() && !self.run.sets("nemesis") {
-            options.nemesis = default_faults(scenario, options.node_count);
+            options.nemesis = scenario.default_faults(options.node_count);
         }
         self.run.validate(scenario, &options)?;
 

@@ -61,6 +61,12 @@ impl Generator for TemplateGenerator<'_> {
         self.slots[slot].read_share = Some(share);
     }
 
+    fn on_round_start(&mut self, _: usize) {
+        for slot in &mut self.slots {
+            slot.final_ops = None;
+        }
+    }
+
     fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
         self.drain_budget += 1;
         if let Some(op) = self.start_follow_up(process, random) {

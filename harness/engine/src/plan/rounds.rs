@@ -1,0 +1,201 @@
+//! The rounds of a plan. In each, clients send requests under faults, the faults heal, and the
+//! nodes are read.
+//!
+//! A later update or message often repairs an earlier loss, so only the end of a round reveals it.
+//! Small rounds find most bugs, and a few large ones find those that need a backlog. Sizes and times
+//! are therefore drawn on logarithmic scales.
+
+use serde::{Deserialize, Serialize};
+use workloads::fault::{Fault, FaultAction};
+use workloads::options::{DEFAULT_NEMESIS_DELAY_MS, MAX_DURATION_S};
+use workloads::random::{RandomStream, Seed};
+
+use super::nemesis::ROLLING_DOWNTIME_NS;
+use super::{Plan, PlanError, PlannedFault, power};
+
+/// The mean numbers of operations in the smallest and in the largest round.
+const MIN_OPS: f64 = 4.0;
+const MAX_OPS: f64 = 800.0;
+/// The limit on a round's operations times its seconds. A node may resend each of them for as long
+/// as the round lasts.
+const MAX_OP_SECONDS: f64 = 900.0;
+/// The ratio of the longest round to the shortest one.
+const LENGTH_RANGE: f64 = 200.0;
+/// The highest rate that the option `rate` allows.
+const MAX_RATE: f64 = 1e6;
+/// The most keys of one kind, unless `key_count` is set.
+const MAX_KEYS: usize = 6;
+/// The highest probability with which a round adds each further kind of fault.
+const MAX_FAULT_DENSITY: f64 = 0.6;
+/// The longest delay that a fault adds to a message, unless `nemesis_delay` is set.
+const MAX_DELAY_MS: f64 = 5000.0;
+/// The ratio of that delay to the longest one in the fastest round.
+const DELAY_RANGE: f64 = 50.0;
+
+/// The length and the load of a main phase.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub struct Round {
+    /// Its position among the drawn rounds, from 1. Shrinking does not change it. The only round of
+    /// a run without the option `rounds` has the number 0.
+    pub number: u32,
+    /// The time for which clients send requests.
+    pub length_ns: u64,
+    /// Operations per second across all clients.
+    pub rate: f64,
+    /// The most keys of one kind that the clients write.
+    pub key_count: usize,
+}
+
+impl Round {
+    /// Derives the round's own seed, so that its choices do not depend on earlier rounds.
+    pub(crate) fn seed(self, base: Seed) -> Seed {
+        if self.number == 0 {
+            return base;
+        }
+        Seed(base.stream(&format!("round/{}", self.number)).next_u64())
+    }
+}
+
+impl Plan {
+    /// Returns the round at `index`, or `None` after the last one.
+    #[must_use]
+    pub fn round(&self, index: usize) -> Option<Round> {
+        if self.rounds.is_empty() && index == 0 {
+            return Some(Round {
+                number: 0,
+                length_ns: (self.options.time_limit * 1e9) as u64,
+                rate: self.options.rate,
+                key_count: usize::MAX,
+            });
+        }
+        self.rounds.get(index).copied()
+    }
+
+    /// Returns the time for which clients send requests, plus the recovery between rounds.
+    #[must_use]
+    pub fn duration_s(&self) -> f64 {
+        if self.rounds.is_empty() {
+            return self.options.time_limit;
+        }
+        let seconds = |round: &Round| round.length_ns as f64 / 1e9 + self.options.recovery;
+        self.rounds.iter().map(seconds).sum()
+    }
+
+    /// Draws `count` rounds that cover all sizes. The small ones come first, because their failures
+    /// are the easiest to understand.
+    pub(super) fn draw_rounds(&self, count: u32) -> Vec<Round> {
+        let mut rounds = Vec::new();
+        for number in 1..=count {
+            let random = &mut self.seed.stream(&format!("round/{number}/shape"));
+            let position = (f64::from(number - 1) + random.next_f64()) / f64::from(count);
+            let ops = MIN_OPS * (MAX_OPS / MIN_OPS).powf(position * position);
+
+            let longest_s = self.options.time_limit.min(MAX_OP_SECONDS / ops);
+            let shortest_s = longest_s.min(self.options.time_limit / LENGTH_RANGE);
+            let length_ms = (1000.0 * random.log_uniform(shortest_s, longest_s)).ceil();
+            let max_keys = self.options.key_count.unwrap_or(MAX_KEYS);
+            rounds.push(Round {
+                number,
+                length_ns: length_ms as u64 * 1_000_000,
+                rate: ((ops * 1e6 / length_ms).ceil() / 1000.0).min(MAX_RATE),
+                key_count: random.log_uniform(1.0, (max_keys + 1) as f64) as usize,
+            });
+        }
+        rounds
+    }
+
+    /// Draws the faults of all rounds. The kinds take turns at lasting until the end of a round,
+    /// and each round adds a random subset of the others.
+    pub(super) fn draw_round_faults(&self) -> Vec<PlannedFault> {
+        let mut kinds = self.options.nemesis.clone();
+        kinds.sort_unstable();
+        kinds.dedup();
+        self.seed.stream("round/turns").shuffle(&mut kinds);
+        let mut turns = kinds.iter().copied().cycle();
+        let turns_per_round = kinds.len().div_ceil(self.rounds.len());
+
+        let mut faults = Vec::new();
+        for &round in &self.rounds {
+            let seed = round.seed(self.seed);
+            let lasting: Vec<Fault> = turns.by_ref().take(turns_per_round).collect();
+            let density = MAX_FAULT_DENSITY * seed.stream("faults").next_f64();
+            for &kind in &kinds {
+                let random = &mut seed.stream(&format!("faults/{kind}"));
+                let must_last = lasting.contains(&kind);
+                if must_last || random.random_bool(density) {
+                    faults.push(self.draw_round_fault(round, kind, must_last, random));
+                }
+            }
+        }
+        faults
+    }
+
+    fn draw_round_fault(
+        &self,
+        round: Round,
+        kind: Fault,
+        must_last: bool,
+        random: &mut RandomStream,
+    ) -> PlannedFault {
+        let begin_ns = if random.random_ratio(1, 2) {
+            0
+        } else {
+            random.below(round.length_ns / 2)
+        };
+        let end_ns = if kind.is_rolling() {
+            round.length_ns.min(begin_ns + ROLLING_DOWNTIME_NS as u64)
+        } else if must_last || random.random_ratio(1, 2) {
+            round.length_ns
+        } else {
+            random.between(begin_ns + 1, round.length_ns)
+        };
+
+        let max_delay_ms = self.options.nemesis_delay.unwrap_or(MAX_DELAY_MS);
+        let delay_ms = random.log_uniform(max_delay_ms / DELAY_RANGE, max_delay_ms);
+        let mut fault = self.sample_scaled_fault(kind, delay_ms / DEFAULT_NEMESIS_DELAY_MS, random);
+        if let FaultAction::Links { effect, .. } = &mut fault.action
+            && kind == Fault::Loss
+        {
+            effect.loss_percent = random.between(10, 90) as f64;
+        }
+
+        let fault = PlannedFault {
+            round: round.number,
+            begin_ns,
+            end_ns,
+            ..fault
+        };
+        power::aim_at_sync(fault, random)
+    }
+
+    /// Returns a copy with only those rounds, and their faults.
+    #[must_use]
+    pub fn with_rounds(&self, kept: &[Round]) -> Self {
+        let mut faults = self.faults.clone();
+        faults.retain(|fault| kept.iter().any(|round| round.number == fault.round));
+
+        let mut plan = self.with_faults(faults);
+        if let Some(longest_ns) = kept.iter().map(|round| round.length_ns).max() {
+            plan.options.time_limit = longest_ns as f64 / 1e9;
+        }
+        plan.has_reduced_load |= kept.len() < self.rounds.len();
+        plan.rounds = kept.to_vec();
+        plan
+    }
+
+    pub(super) fn validate_rounds(&self) -> Result<(), PlanError> {
+        let mut previous = 0;
+        for round in &self.rounds {
+            let is_valid = round.number > previous
+                && round.length_ns as f64 <= MAX_DURATION_S * 1e9
+                && (0.0..=MAX_RATE).contains(&round.rate)
+                && round.key_count > 0;
+            if !is_valid {
+                let message = format!("round {} has a value that is out of range", round.number);
+                return Err(PlanError::Invalid(message));
+            }
+            previous = round.number;
+        }
+        Ok(())
+    }
+}

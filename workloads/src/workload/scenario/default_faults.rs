@@ -1,0 +1,46 @@
+//! The random faults of rounds and campaigns, unless the user lists others.
+
+use super::{Scenario, TaskPhase, Transport};
+use crate::fault::Fault;
+use crate::options::RunOptions;
+
+impl Scenario {
+    /// Returns the faults that the workload requires the programs to survive, as far as they can
+    /// affect a run with `node_count` nodes.
+    #[must_use]
+    pub fn default_faults(&self, node_count: usize) -> Vec<Fault> {
+        let mut faults = self.workload.faults.clone();
+        faults.retain(|&fault| self.is_affected_by(fault, node_count));
+        faults
+    }
+
+    /// Returns the usual faults that could affect such a run, but that the workload rules out.
+    #[must_use]
+    pub fn excluded_faults(&self, node_count: usize) -> Vec<Fault> {
+        let mut faults = Fault::defaults();
+        faults.retain(|&fault| {
+            self.is_affected_by(fault, node_count) && !self.workload.faults.contains(&fault)
+        });
+        faults
+    }
+
+    /// Returns the kinds of random fault in a run with `options`.
+    #[must_use]
+    pub fn random_faults(&self, options: &RunOptions) -> Vec<Fault> {
+        if options.nemesis.is_empty() && self.has_rounds(options) {
+            self.default_faults(options.node_count)
+        } else {
+            options.nemesis.clone()
+        }
+    }
+
+    fn is_affected_by(&self, fault: Fault, node_count: usize) -> bool {
+        match fault {
+            Fault::Duplicate if self.transport != Some(Transport::Stdio) => false,
+            Fault::Command => self.has_phase(TaskPhase::Fault),
+            // Maelstrom's protocol gives SIGTERM no meaning.
+            _ if fault.is_graceful() => self.has_network(),
+            _ => self.has_faulty_links(node_count) || fault.targets_nodes(),
+        }
+    }
+}
