@@ -250,6 +250,10 @@ impl<'a> Clients<'a> {
 
         let seed = cx.round.seed(cx.plan.seed);
         for client in self.ids() {
+            let first_node = cx.plan.layout.clients[client.0].nodes[0];
+            if cx.round.quiet_nodes.contains(&first_node) {
+                continue;
+            }
             self.all[client.0].random = ClientRandom::new(seed, client.0);
             let gap_ns = self.sample_interval_ns(cx, client) / 2;
             self.all[client.0].next_op_ns = cx.now_ns + gap_ns;

@@ -5,6 +5,8 @@
 //! Small rounds find most bugs, and a few large ones find those that need a backlog. Sizes and times
 //! are therefore drawn on logarithmic scales.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use workloads::fault::{Fault, FaultAction};
 use workloads::options::{DEFAULT_NEMESIS_DELAY_MS, MAX_DURATION_S};
@@ -14,8 +16,10 @@ use super::nemesis::ROLLING_DOWNTIME_NS;
 use super::{Plan, PlanError, PlannedFault, power};
 
 /// The mean numbers of operations in the smallest and in the largest round.
-const MIN_OPS: f64 = 4.0;
-const MAX_OPS: f64 = 800.0;
+const MIN_OPS: f64 = 3.0;
+const MAX_OPS: f64 = 600.0;
+/// The exponent that favors small rounds, beyond the logarithmic scale.
+const SIZE_SKEW: f64 = 1.5;
 /// The limit on a round's operations times its seconds. A node may resend each of them for as long
 /// as the round lasts.
 const MAX_OP_SECONDS: f64 = 900.0;
@@ -26,21 +30,23 @@ const MAX_RATE: f64 = 1e6;
 /// The most keys of one kind, unless `key_count` is set.
 const MAX_KEYS: usize = 6;
 /// The highest probability with which a round adds each further kind of fault.
-const MAX_FAULT_DENSITY: f64 = 0.6;
+const MAX_FAULT_DENSITY: f64 = 0.4;
 /// The longest delay that a fault adds to a message, unless `nemesis_delay` is set.
 const MAX_DELAY_MS: f64 = 5000.0;
 /// The ratio of that delay to the longest one in the fastest round.
 const DELAY_RANGE: f64 = 50.0;
 
 /// The length and the load of a main phase.
-#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Round {
     /// Its position among the drawn rounds, from 1. Shrinking does not change it. The only round of
     /// a run without the option `rounds` has the number 0.
     pub number: u32,
     /// The time for which clients send requests.
     pub length_ns: u64,
-    /// Operations per second across all clients.
+    /// The nodes whose clients send nothing. An update on a node often makes it catch up.
+    pub quiet_nodes: Vec<usize>,
+    /// Operations per second across all clients, if none were quiet.
     pub rate: f64,
     /// The most keys of one kind that the clients write.
     pub key_count: usize,
@@ -48,7 +54,7 @@ pub struct Round {
 
 impl Round {
     /// Derives the round's own seed, so that its choices do not depend on earlier rounds.
-    pub(crate) fn seed(self, base: Seed) -> Seed {
+    pub(crate) fn seed(&self, base: Seed) -> Seed {
         if self.number == 0 {
             return base;
         }
@@ -64,11 +70,12 @@ impl Plan {
             return Some(Round {
                 number: 0,
                 length_ns: (self.options.time_limit * 1e9) as u64,
+                quiet_nodes: Vec::new(),
                 rate: self.options.rate,
                 key_count: usize::MAX,
             });
         }
-        self.rounds.get(index).copied()
+        self.rounds.get(index).cloned()
     }
 
     /// Returns the time for which clients send requests, plus the recovery between rounds.
@@ -84,44 +91,57 @@ impl Plan {
     /// Draws `count` rounds that cover all sizes. The small ones come first, because their failures
     /// are the easiest to understand.
     pub(super) fn draw_rounds(&self, count: u32) -> Vec<Round> {
-        let mut rounds = Vec::new();
-        for number in 1..=count {
-            let random = &mut self.seed.stream(&format!("round/{number}/shape"));
-            let position = (f64::from(number - 1) + random.next_f64()) / f64::from(count);
-            let ops = MIN_OPS * (MAX_OPS / MIN_OPS).powf(position * position);
-
-            let longest_s = self.options.time_limit.min(MAX_OP_SECONDS / ops);
-            let shortest_s = longest_s.min(self.options.time_limit / LENGTH_RANGE);
-            let length_ms = (1000.0 * random.log_uniform(shortest_s, longest_s)).ceil();
-            let max_keys = self.options.key_count.unwrap_or(MAX_KEYS);
-            rounds.push(Round {
-                number,
-                length_ns: length_ms as u64 * 1_000_000,
-                rate: ((ops * 1e6 / length_ms).ceil() / 1000.0).min(MAX_RATE),
-                key_count: random.log_uniform(1.0, (max_keys + 1) as f64) as usize,
-            });
-        }
-        rounds
+        (1..=count)
+            .map(|number| self.draw_round(number, count))
+            .collect()
     }
 
-    /// Draws the faults of all rounds. The kinds take turns at lasting until the end of a round,
-    /// and each round adds a random subset of the others.
+    fn draw_round(&self, number: u32, count: u32) -> Round {
+        let random = &mut self.seed.stream(&format!("round/{number}/shape"));
+        let position = (f64::from(number - 1) + random.next_f64()) / f64::from(count);
+        let ops = MIN_OPS * (MAX_OPS / MIN_OPS).powf(position.powf(SIZE_SKEW));
+
+        let longest_s = self.options.time_limit.min(MAX_OP_SECONDS / ops);
+        let shortest_s = longest_s.min(self.options.time_limit / LENGTH_RANGE);
+        let length_ms = (1000.0 * random.log_uniform(shortest_s, longest_s)).ceil();
+        let max_keys = self.options.key_count.unwrap_or(MAX_KEYS);
+        let key_count = random.log_uniform(1.0, (max_keys + 1) as f64) as usize;
+
+        let served_nodes = BTreeSet::from_iter(self.layout.clients.iter().map(|client| client.nodes[0]));
+        let mut nodes = Vec::from_iter(served_nodes);
+        random.shuffle(&mut nodes);
+        let busy_count = random.between(1, nodes.len() as u64) as usize;
+        let mut quiet_nodes = nodes[busy_count..].to_vec();
+        quiet_nodes.sort_unstable();
+
+        let rate = 1000.0 * ops / length_ms * nodes.len() as f64 / busy_count as f64;
+        Round {
+            number,
+            length_ns: length_ms as u64 * 1_000_000,
+            quiet_nodes,
+            rate: ((1000.0 * rate).ceil() / 1000.0).min(MAX_RATE),
+            key_count,
+        }
+    }
+
+    /// Draws the faults of all rounds. Each has a fault that drops messages and one of another kind,
+    /// which last until its end. It adds a random subset of the remaining kinds.
     pub(super) fn draw_round_faults(&self) -> Vec<PlannedFault> {
         let mut kinds = self.options.nemesis.clone();
         kinds.sort_unstable();
         kinds.dedup();
         self.seed.stream("round/turns").shuffle(&mut kinds);
-        let mut turns = kinds.iter().copied().cycle();
-        let turns_per_round = kinds.len().div_ceil(self.rounds.len());
+        let (dropping, others): (Vec<Fault>, Vec<Fault>) =
+            kinds.iter().partition(|kind| kind.only_drops_messages());
 
         let mut faults = Vec::new();
-        for &round in &self.rounds {
+        for (index, round) in self.rounds.iter().enumerate() {
             let seed = round.seed(self.seed);
-            let lasting: Vec<Fault> = turns.by_ref().take(turns_per_round).collect();
             let density = MAX_FAULT_DENSITY * seed.stream("faults").next_f64();
             for &kind in &kinds {
                 let random = &mut seed.stream(&format!("faults/{kind}"));
-                let must_last = lasting.contains(&kind);
+                let must_last =
+                    self.has_turn(kind, &dropping, index) || self.has_turn(kind, &others, index);
                 if must_last || random.random_bool(density) {
                     faults.push(self.draw_round_fault(round, kind, must_last, random));
                 }
@@ -130,9 +150,17 @@ impl Plan {
         faults
     }
 
+    /// Returns whether the round at `index` is the turn of `kind` among `kinds`. Every kind has a
+    /// turn, even if there are fewer rounds.
+    fn has_turn(&self, kind: Fault, kinds: &[Fault], index: usize) -> bool {
+        let period = kinds.len().min(self.rounds.len());
+        let position = kinds.iter().position(|&other| other == kind);
+        position.is_some_and(|position| position % period == index % period)
+    }
+
     fn draw_round_fault(
         &self,
-        round: Round,
+        round: &Round,
         kind: Fault,
         must_last: bool,
         random: &mut RandomStream,
@@ -153,11 +181,7 @@ impl Plan {
         let max_delay_ms = self.options.nemesis_delay.unwrap_or(MAX_DELAY_MS);
         let delay_ms = random.log_uniform(max_delay_ms / DELAY_RANGE, max_delay_ms);
         let mut fault = self.sample_scaled_fault(kind, delay_ms / DEFAULT_NEMESIS_DELAY_MS, random);
-        if let FaultAction::Links { effect, .. } = &mut fault.action
-            && kind == Fault::Loss
-        {
-            effect.loss_percent = random.between(10, 90) as f64;
-        }
+        self.sharpen(&mut fault, random);
 
         let fault = PlannedFault {
             round: round.number,
@@ -166,6 +190,24 @@ impl Plan {
             ..fault
         };
         power::aim_at_sync(fault, random)
+    }
+
+    /// Makes a fault on links harsher than those of a long run, which must leave room for progress.
+    fn sharpen(&self, fault: &mut PlannedFault, random: &mut RandomStream) {
+        let FaultAction::Links { links, effect } = &mut fault.action else {
+            return;
+        };
+        match fault.fault {
+            Fault::Loss => effect.loss_percent = random.between(10, 90) as f64,
+            // Other nodes can route around a single link, but not around a deaf or mute node.
+            Fault::Oneway if random.random_ratio(2, 3) => {
+                let (node, _) = links[0];
+                let is_mute = random.random_ratio(1, 2);
+                *links = self.links_of(&[node]);
+                links.retain(|&(from, _)| (from == node) == is_mute);
+            }
+            _ => {}
+        }
     }
 
     /// Returns a copy with only those rounds, and their faults.

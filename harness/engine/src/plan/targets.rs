@@ -222,7 +222,7 @@ impl Plan {
     }
 
     /// Returns all links that lead to or from one of the hosts `targets`.
-    fn links_of(&self, targets: &[usize]) -> Vec<(usize, usize)> {
+    pub(super) fn links_of(&self, targets: &[usize]) -> Vec<(usize, usize)> {
         let hosts = self.linked_hosts();
         let mut links = Vec::new();
         for &from in &hosts {

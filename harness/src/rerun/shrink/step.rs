@@ -187,18 +187,19 @@ impl ShrinkStep {
 /// the failure may need another schedule. It may also need the data of earlier rounds.
 fn shrink_rounds(plan: &Plan, trace: &RunTrace, fails: TryEdit<'_>) {
     let started = &plan.rounds[..trace.rounds.min(plan.rounds.len())];
-    let Some((&last, earlier)) = started.split_last() else {
+    let Some((last, earlier)) = started.split_last() else {
         return;
     };
 
+    let last = std::slice::from_ref(last);
     for variation in ROUND_VARIATIONS {
-        if fails(&|plan| plan.with_rounds(&[last]).nearby(variation)) {
+        if fails(&|plan| plan.with_rounds(last).nearby(variation)) {
             return;
         }
     }
     if fails(&|plan| plan.with_rounds(started)) {
         shrink_list(earlier, |kept| {
-            fails(&|plan| plan.with_rounds(&[kept, &[last]].concat()))
+            fails(&|plan| plan.with_rounds(&[kept, last].concat()))
         });
     }
 }
