@@ -9,7 +9,7 @@ impl Scenario {
     /// affect a run with `node_count` nodes.
     #[must_use]
     pub fn default_faults(&self, node_count: usize) -> Vec<Fault> {
-        let mut faults = self.workload.faults.clone();
+        let mut faults = self.required_faults();
         faults.retain(|&fault| self.is_affected_by(fault, node_count));
         faults
     }
@@ -17,10 +17,9 @@ impl Scenario {
     /// Returns the usual faults that could affect such a run, but that the workload rules out.
     #[must_use]
     pub fn excluded_faults(&self, node_count: usize) -> Vec<Fault> {
+        let required = self.required_faults();
         let mut faults = Fault::defaults();
-        faults.retain(|&fault| {
-            self.is_affected_by(fault, node_count) && !self.workload.faults.contains(&fault)
-        });
+        faults.retain(|fault| self.is_affected_by(*fault, node_count) && !required.contains(fault));
         faults
     }
 
@@ -31,6 +30,16 @@ impl Scenario {
             self.default_faults(options.node_count)
         } else {
             options.nemesis.clone()
+        }
+    }
+
+    /// A server behind an adapter only borrows the requests of a built-in workload. It is not a
+    /// solution of that exercise, so it gets none of its allowances.
+    fn required_faults(&self) -> Vec<Fault> {
+        if self.adapter.is_some() && self.workload.options.workload_text.is_none() {
+            Fault::defaults()
+        } else {
+            self.workload.faults.clone()
         }
     }
 
