@@ -57,6 +57,7 @@ nav:
   - Concepts:
       - concepts/how-it-works.md
       - concepts/faults.md
+      - concepts/rounds.md
       - concepts/consistency.md
       - concepts/virtual-time.md
       - concepts/exploration.md

@@ -33,6 +33,7 @@ mod protocol;
 mod races;
 mod replay;
 mod reports;
+mod rounds;
 mod scenarios;
 #[cfg(target_os = "linux")]
 mod security;

@@ -335,3 +335,30 @@ proptest! {
         );
     }
 }
+
+#[test]
+fn replicas_must_converge_in_every_round() {
+    // In each round, n0 adds 1. Each node that has a value then returns it in a final read.
+    let check = |rounds: &[[Option<i64>; 2]]| {
+        let mut history = TestHistory::new();
+        for values in rounds {
+            history.start_round();
+            history.ok("n0", "add", 1, 1);
+            history.start_final_phase();
+            for (node, value) in NODES.into_iter().zip(values) {
+                if let Some(value) = *value {
+                    history.ok(node, "read", (), value);
+                }
+            }
+        }
+        history.check(ModelKind::Counter, Level::Eventual).verdict()
+    };
+
+    assert_eq!(check(&[[Some(1); 2], [Some(2); 2]]), Verdict::Valid);
+    assert_eq!(check(&[[Some(1); 2], [Some(2), Some(1)]]), Verdict::Invalid);
+    // A later round has repaired the loss.
+    assert_eq!(check(&[[Some(1), Some(0)], [Some(2); 2]]), Verdict::Invalid);
+    // The reads of an earlier round say nothing about later updates.
+    assert_eq!(check(&[[Some(1); 2], [Some(2), None]]), Verdict::Valid);
+    assert_eq!(check(&[[Some(1); 2], [None; 2]]), Verdict::Unknown);
+}

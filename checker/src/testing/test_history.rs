@@ -112,6 +112,11 @@ impl TestHistory {
         self.is_final_phase = true;
     }
 
+    /// Ends the final phase, so that later operations belong to another round.
+    pub fn start_round(&mut self) {
+        self.is_final_phase = false;
+    }
+
     /// Invokes the function `f` on `node` from a new process.
     pub fn invoke(&mut self, node: &str, f: &str, value: impl IntoValue) -> OpHandle {
         let index = self.events.len() as u64;

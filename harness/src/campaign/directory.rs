@@ -154,8 +154,8 @@ fn link_run_files(from: &Path, to: &Path) -> std::io::Result<()> {
     link_tree(from, to)
 }
 
-/// Loads the records already in `dir`, if any. Fails if the directory contains a different plan or a
-/// different shard.
+/// Loads the records already in `dir`, if any. Fails if the directory contains a different plan or
+/// a different shard.
 pub(super) fn load_existing_records(
     dir: CampaignDir<'_>,
     manifest: &Manifest,

@@ -157,7 +157,7 @@ impl<'a> CommandPaths<'a> {
     fn is_part_of_result(&self, format: Export, file: &Path) -> Result<bool, FatalError> {
         use ResultKind::{Campaign, Class, Grade, Run};
 
-        let (Some(dir), Some(name)) = (file.parent(), file.file_name()) else {
+        let Some((dir, name)) = file.parent().zip(file.file_name()) else {
             return Ok(false);
         };
         let kinds = [Run, Grade, Class, Campaign];

@@ -3,7 +3,9 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use checker::formatting::format_list;
 use results::Exit;
+use workloads::fault::Fault;
 use workloads::loader::{FileLoader, find_model_path};
 use workloads::{Workload, workload_by_name};
 
@@ -97,6 +99,20 @@ fn format_requirements(workload: &Workload, output: &Output) -> String {
     text + "\n"
 }
 
+/// Names the faults that apply to nodes on stdin and stdout, and that the workload requires.
+fn describe_faults(workload: &Workload) -> String {
+    let faults = workload.faults.iter();
+    let on_stdio = faults.filter(|fault| !fault.is_graceful() && **fault != Fault::Command);
+    let names = Vec::from_iter(on_stdio.map(Fault::to_string));
+    if names.is_empty() {
+        return "A solution need not survive any fault.".to_owned();
+    }
+    format!(
+        "A solution must survive these faults: {}.",
+        format_list(&names)
+    )
+}
+
 /// Formats the full specification of a workload: its description, requirements, messages and
 /// checks.
 pub(crate) fn format_spec(workload: &Workload, output: &Output) -> String {
@@ -106,6 +122,7 @@ pub(crate) fn format_spec(workload: &Workload, output: &Output) -> String {
     }
 
     text += &format_requirements(workload, output);
+    text += &format!("{}\n", output.wrap(&describe_faults(workload)));
     text += &format_messages(workload, output);
     if workload.rpcs().iter().any(|rpc| rpc.replies.len() > 1) {
         text += "If a response matches several patterns, the most specific one applies.\n\n";

@@ -262,7 +262,8 @@ fn renamed_anomaly_is_shown_under_its_stored_name() {
     let env = require!(TestEnv::with_any_clock());
     unpack(&env, VERSION_1);
     env.assert_succeeds(
-        "find stored -name '*.json*' ! -name '*.zst' | xargs sed -i 's/\"lost-add\"/\"former-name\"/g'",
+        "find stored -name '*.json*' ! -name '*.zst' |
+            xargs sed -i 's/\"lost-add\"/\"former-name\"/g'",
     );
 
     for kind in ["run", "grade", "class", "campaign"] {
@@ -334,7 +335,8 @@ fn damaged_record_is_reported_with_its_file_and_line() {
         let expected = format!("stored/{file} is corrupt at line 2");
         env.assert_prints(&format!("{damage}; splitbrain {command}"), 65, &expected);
     }
-    let report = "splitbrain report stored/campaign; grep -c 'corrupt at line 2' stored/campaign/report.html";
+    let report = "splitbrain report stored/campaign
+        grep -c 'corrupt at line 2' stored/campaign/report.html";
     env.assert_succeeds(report);
 }
 

@@ -49,7 +49,8 @@ fn step() -> impl Strategy<Value = Step> {
         1 => Just(Step::KillRegrade),
         4 => select(&STUDENTS).prop_map(Step::Edit),
         6 => (any::<Index>(), select(&USER_FILES)).prop_map(|(dir, name)| Step::AddFile(dir, name)),
-        3 => (select(&EXPORTS), any::<Option<Index>>()).prop_map(|(flag, to)| Step::Export(flag, to)),
+        3 => (select(&EXPORTS), any::<Option<Index>>())
+            .prop_map(|(flag, to)| Step::Export(flag, to)),
         2 => (0..3_usize).prop_map(Step::Prune),
     ]
 }

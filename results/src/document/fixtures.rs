@@ -149,6 +149,7 @@ fn stats() -> Stats {
         info: 2,
     };
     Stats {
+        rounds: None,
         syncs: None,
         during_faults: 40,
         ops: OpCounts {

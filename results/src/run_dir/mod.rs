@@ -153,8 +153,8 @@ impl RunDir {
     ///
     /// # Errors
     ///
-    /// Fails if another file is in the way of those of a run, if another run is writing to it, or on an I/O
-    /// error.
+    /// Fails if another file is in the way of those of a run, if another run is writing to it,
+    /// or on an I/O error.
     pub fn create_at(path: &Path) -> Result<Self, RunDirError> {
         let lock = DirLock::acquire(path)?;
         create::remove_previous_run(path)?;

@@ -32,7 +32,15 @@ impl MatrixCell {
         // A short round may be over before the message that an aimed fault waits for.
         let mut nemesis_target = vec![NemesisTarget::Node];
         nemesis_target.extend(swarm::draw_group_target(seed));
+        // Each round draws its own subset. A few runs omit some faults altogether, in case one of
+        // them fails every run and hides the others.
+        let nemesis = if random.random_ratio(1, 4) {
+            &drawn.nemesis
+        } else {
+            &self.options.nemesis
+        };
         let shaped = RunOptions {
+            nemesis: nemesis.clone(),
             rounds: Some(ROUNDS),
             time_limit: time_limit * self.timing.time_scale(),
             nemesis_target,

@@ -2,8 +2,8 @@
 //! nodes are read.
 //!
 //! A later update or message often repairs an earlier loss, so only the end of a round reveals it.
-//! Small rounds find most bugs, and a few large ones find those that need a backlog. Sizes and times
-//! are therefore drawn on logarithmic scales.
+//! Small rounds find most bugs, and a few large ones find those that need a backlog. Sizes and
+//! times are therefore drawn on logarithmic scales.
 
 use std::collections::BTreeSet;
 
@@ -107,7 +107,8 @@ impl Plan {
         let max_keys = self.options.key_count.unwrap_or(MAX_KEYS);
         let key_count = random.log_uniform(1.0, (max_keys + 1) as f64) as usize;
 
-        let served_nodes = BTreeSet::from_iter(self.layout.clients.iter().map(|client| client.nodes[0]));
+        let served_nodes =
+            BTreeSet::from_iter(self.layout.clients.iter().map(|client| client.nodes[0]));
         let mut nodes = Vec::from_iter(served_nodes);
         random.shuffle(&mut nodes);
         let busy_count = random.between(1, nodes.len() as u64) as usize;
@@ -124,8 +125,8 @@ impl Plan {
         }
     }
 
-    /// Draws the faults of all rounds. Each has a fault that drops messages and one of another kind,
-    /// which last until its end. It adds a random subset of the remaining kinds.
+    /// Draws the faults of all rounds. Each has a fault that drops messages and one of another
+    /// kind, which last until its end. It adds a random subset of the remaining kinds.
     pub(super) fn draw_round_faults(&self) -> Vec<PlannedFault> {
         let mut kinds = self.options.nemesis.clone();
         kinds.sort_unstable();
@@ -239,5 +240,55 @@ impl Plan {
             previous = round.number;
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use workloads::RunOptions;
+
+    use super::*;
+
+    fn generate(seed: u64, rounds: u32, time_limit: f64) -> Plan {
+        let options = RunOptions {
+            workload: "g-counter".to_owned(),
+            node_count: 3,
+            rounds: Some(rounds),
+            time_limit,
+            ..RunOptions::default()
+        };
+        Plan::generate(Vec::new(), Seed(seed), options).expect("a plan")
+    }
+
+    #[test]
+    fn every_round_has_clients_and_drops_messages_until_its_end() {
+        for seed in 0..50 {
+            for (count, time_limit) in [(1, 45.0), (2, 0.001), (20, 45.0), (30, 1e6)] {
+                let plan = generate(seed, count, time_limit);
+                assert_eq!(plan.validate(), Ok(()));
+                assert_eq!(plan.rounds.len(), count as usize);
+
+                for round in &plan.rounds {
+                    let faults = plan.with_rounds(std::slice::from_ref(round)).faults;
+                    let lasts = |fault: &&PlannedFault| fault.end_ns == round.length_ns;
+                    let mut lasting = faults.iter().filter(lasts);
+                    assert!(lasting.any(|fault| fault.fault.only_drops_messages()));
+                    assert!(faults.iter().all(|fault| fault.end_ns <= round.length_ns));
+                    assert!(round.length_ns as f64 <= time_limit * 1e9);
+                    assert!(round.quiet_nodes.len() < 3);
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn faults_are_exactly_those_of_the_workload() {
+        let workload = workloads::workload_by_name("g-counter").expect("built in");
+        for count in [1, 2, 20] {
+            let plan = generate(7, count, 45.0);
+            let kinds = BTreeSet::from_iter(plan.faults.iter().map(|fault| fault.fault));
+            assert_eq!(kinds, BTreeSet::from_iter(workload.faults.clone()));
+            assert!(!kinds.contains(&Fault::Kill));
+        }
     }
 }

@@ -195,7 +195,7 @@ async fn run_steps(
         };
 
         let execution = async {
-            if step.kind == StepKind::GoBuild && programs.settings.trust().is_graded() {
+            if step.kind == StepKind::GoBuild && is_submission(programs) {
                 builder
                     .run(go_setup(&command, programs.detects_races), None)
                     .await?;
@@ -218,6 +218,12 @@ async fn run_steps(
         })?;
     }
     Ok(())
+}
+
+/// Returns whether the programs are graded, or solve the exercise of a built-in scenario.
+fn is_submission(programs: &Programs<'_>) -> bool {
+    let name = &programs.scenario.options.workload;
+    programs.settings.trust().is_graded() || workloads::scenario::built_in(name).is_some()
 }
 
 /// Returns the program of a step that works in `dir`, within the copy at `root`.

@@ -11,6 +11,7 @@ mod raft_membership;
 mod raft_model;
 mod raft_rules;
 mod raft_table;
+mod rounds;
 mod scale;
 mod swarm;
 mod transactions;

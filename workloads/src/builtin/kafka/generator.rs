@@ -87,6 +87,9 @@ impl Consumer {
 
 impl Generator for KafkaGenerator {
     fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
+        // The logs must be read again after the sends of a closing round.
+        self.readers.clear();
+
         let consumer = &mut self.consumers[process.slot];
         if !consumer.to_commit.is_empty() {
             return Some(wire::commit_op(&std::mem::take(&mut consumer.to_commit)));
