@@ -54,7 +54,17 @@ pub(crate) fn diagnose(
     }
 
     let target = Target::from_checks(&run.checks).expect("the run has failed");
-    let mut shrinker = Shrinker::new(plan.clone(), RunTrace::default());
+    let mut start = plan.clone();
+    // The failed round alone has few kinds of fault, and is cheap to run again.
+    let last_index = run.stats.rounds.and_then(|count| count.checked_sub(1));
+    if let Some(round) = last_index.and_then(|index| plan.round(index)) {
+        let alone = plan.with_rounds(&[round]);
+        if target.find_in(&execute(alone.clone())?.checks).is_ok() {
+            start = alone;
+        }
+    }
+
+    let mut shrinker = Shrinker::new(start, RunTrace::default());
     let mut fatal_error = None;
     shrinker.apply(&[ShrinkStep::FaultKinds], &mut |candidate, state| {
         if candidate.options.nemesis.is_empty() && !questions.needs_faults {

@@ -74,7 +74,7 @@ fn counter_must_recognize_exactly_its_duplicates() {
         ),
         ("seen.add(", "seen.append("),
     ];
-    assert_caught(&env, ("counter", "search"), &window, "unexpected-total");
+    assert_caught(&env, ("counter", "search"), &window, "phantom-add");
 }
 
 #[test]

@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The writes attempted on one key, with timestamps of type `T`. Values are unique strings, but the
-/// same (value, timestamp) entry may be written repeatedly.
+/// The writes attempted on one key, with timestamps of type `T`. Values are strings. One may
+/// be written repeatedly, as long as at most one of these writes has an unknown timestamp.
 #[derive(Debug, Clone)]
 pub struct LwwRegister<T> {
     by_value: BTreeMap<String, Vec<WriteAttempt<T>>>,

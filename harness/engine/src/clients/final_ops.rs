@@ -149,7 +149,9 @@ impl Clients<'_> {
         }
 
         let context = self.generator_context(cx, client);
-        let required = self.workload.required_functions();
+        let mut required = self.workload.required_functions();
+        // The holder of a lock would not release it before the next final reads.
+        required.retain(|function| !function.may_block);
         let random = &mut self.all[client.0].random.ops;
 
         for _ in 0..MAX_DRAWS {

@@ -35,6 +35,9 @@ pub(super) struct LwwKvGenerator {
     /// Number of operations generated for each client slot.
     op_counts: Vec<u64>,
     values: ValueGenerator,
+    /// The last acknowledged value of each key, until a write repeats it. The checks can then tell
+    /// which write of a value has an unknown timestamp.
+    repeatable: BTreeMap<String, String>,
     pool: EntryPool,
     /// The two conflicting entries of each tie key, by index. They are created on first use.
     tie_pairs: BTreeMap<usize, [Entry; 2]>,
@@ -65,6 +68,7 @@ impl LwwKvGenerator {
             scripted_keys: BTreeSet::new(),
             op_counts: vec![0; client_count],
             values: ValueGenerator::new(client_count),
+            repeatable: BTreeMap::new(),
             pool: EntryPool::default(),
             tie_pairs: BTreeMap::new(),
             tie_merge_counts: BTreeMap::new(),
@@ -121,7 +125,7 @@ impl LwwKvGenerator {
         }
     }
 
-    /// Generates a merge of a client-created entry, for a key that only merges write. The
+    /// Generates a merge of client-created entries, for keys that only merges write. The
     /// timestamps are unique and increase with jitter, so that nodes receive both older and newer
     /// entries.
     fn generate_synthetic_merge(
@@ -271,7 +275,9 @@ impl Generator for LwwKvGenerator {
         }
 
         // A write also takes the place of a merge that has nothing to send yet.
-        let value = self.values.next_string(process.slot, &key);
+        let repeats = random.random_ratio(1, 5);
+        let repeated = repeats.then(|| self.repeatable.remove(&key)).flatten();
+        let value = repeated.unwrap_or_else(|| self.values.next_string(process.slot, &key));
         Some(write_op(&key, &value))
     }
 
@@ -353,6 +359,9 @@ impl Generator for LwwKvGenerator {
                 fields.insert("ts".to_owned(), Value::Number(ts.0));
                 if let Some(entry) = Entry::from_fields(&fields) {
                     self.pool.record(process.node, key, &entry);
+                }
+                if let Some(value) = op.value.as_str() {
+                    self.repeatable.insert(key.to_owned(), value.to_owned());
                 }
                 Ok(fields.into())
             }

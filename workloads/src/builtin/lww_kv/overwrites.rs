@@ -138,7 +138,8 @@ impl OverwriteChecker {
         let earlier = local_writes
             .take_while(|write| write.ts == later.ts && write.ts == *ts)
             .find(|write| write.value == *value)?;
-        if later.may_lose || later.start_ns <= earlier.end_ns + TIE_WINDOW_NS {
+        let is_tie = later.start_ns <= earlier.end_ns + TIE_WINDOW_NS;
+        if later.may_lose || is_tie || later.value == *value {
             return None;
         }
 

@@ -101,6 +101,8 @@ pub struct RequiredOp {
     pub kind: String,
     /// A variable that must be captured from a response before the function can be invoked.
     pub waits_for: Option<String>,
+    /// Whether it waits until another client has released a lock.
+    pub may_block: bool,
 }
 
 /// Returns a template for the values of variables: null for none, the value itself for one, and an
@@ -240,10 +242,12 @@ impl Operations {
             let kind = op.exchange.invoke.message_type().unwrap_or(&op.f);
             let sources = &op.variables.sources;
             let dependency = sources.iter().rfind(|(_, source)| source.reuses_values());
+            let may_poll = op.exchange.patterns(ResponseKind::NotYet).next().is_some();
             required_ops.push(RequiredOp {
                 f: op.f.to_string(),
                 kind: kind.to_owned(),
                 waits_for: dependency.map(|(name, _)| name.to_string()),
+                may_block: op.is_function("acquire") && may_poll,
             });
         }
         required_ops
