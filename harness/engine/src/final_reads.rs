@@ -17,6 +17,8 @@ use crate::plan::PlannedFault;
 
 /// Maelstrom's wait before the final reads.
 const SILENCE_NS: TimeNs = 10_000 * NS_PER_MS;
+/// The wait if another round follows. Most nodes converge within it, and the others get more time.
+const SHORT_SILENCE_NS: TimeNs = SILENCE_NS / 4;
 /// The delay after the first pass. It doubles with every pass.
 const INITIAL_BACKOFF_NS: TimeNs = 100 * NS_PER_MS;
 /// The longest delay between reads that measure the time of a recovery.
@@ -59,8 +61,13 @@ impl FinalPass {
 impl Engine<'_> {
     /// Gives the nodes `recovery` seconds from now, and returns the phase that leads to `first`.
     pub(super) fn start_recovery_period(&mut self, first: FinalPass) -> Phase {
-        let silence_ns = self.silence_ns();
-        self.storm.on_silence(&self.cx, &self.router, silence_ns);
+        let mut silence_ns = self.silence_ns();
+        if self.cx.milestones.rounds < self.plan.rounds.len() {
+            // That is too short to tell a storm from a backlog.
+            silence_ns = silence_ns.min(SHORT_SILENCE_NS);
+        } else {
+            self.storm.on_silence(&self.cx, &self.router, silence_ns);
+        }
 
         let at_ns = self.cx.now_ns + silence_ns;
         let next = FinalPass {

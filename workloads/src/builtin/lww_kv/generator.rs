@@ -137,18 +137,22 @@ impl LwwKvGenerator {
         let jitter = random.below(MAX_TS_JITTER);
         let unique = (op_count + jitter) * MAX_TS_JITTER + jitter;
         let ts = BASE_TS + unique * self.client_count as u64 + slot as u64;
-        let key = self
-            .sample_active_key(&self.keys.merge_only, random)
-            .to_owned();
-        // Repeat a value sometimes: a merge must adopt a newer timestamp even if the value is
-        // unchanged.
-        let value = if random.random_ratio(1, 3) {
-            "repeated".to_owned()
-        } else {
-            self.values.next_string(slot, &key)
-        };
-        let entry = Entry::new(&value, ts);
-        merge_op(Map::from_iter([(key, entry.fields.into())]))
+
+        let mut entries = Map::new();
+        for _ in 0..random.between(1, 3) {
+            let key = self
+                .sample_active_key(&self.keys.merge_only, random)
+                .to_owned();
+            // Repeat a value sometimes: a merge must adopt a newer timestamp even if the value is
+            // unchanged.
+            let value = if random.random_ratio(1, 3) {
+                "repeated".to_owned()
+            } else {
+                self.values.next_string(slot, &key)
+            };
+            entries.insert(key, Entry::new(&value, ts).fields.into());
+        }
+        merge_op(entries)
     }
 
     /// Generates a merge of one of two entries with equal timestamps. Different nodes receive the
