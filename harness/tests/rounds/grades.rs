@@ -143,6 +143,39 @@ fn sync_must_compare_first_and_repeat_a_lost_transfer() {
 }
 
 #[test]
+fn lost_acknowledgment_must_not_cause_endless_transfers() {
+    let env = require!(set_up(&[]));
+    let mut edits = vec![
+        ("have = set()", "have, unacked, handled = set(), {}, set()"),
+        (
+            "send(src, type=\"full\", elements=sorted(have))",
+            "unacked.setdefault(src, sent)",
+        ),
+        (
+            "have.update(b[\"elements\"])",
+            "have.update(b[\"elements\"])
+        if ALWAYS or (src, b[\"id\"]) not in handled:
+            send(src, type=\"got\", id=b[\"id\"])
+        handled.add((src, b[\"id\"]))
+    elif kind == \"got\" and unacked.get(src) == b[\"id\"]:
+        del unacked[src]",
+        ),
+        (
+            "    for p in peers:",
+            "    for p, id in unacked.items():
+        send(p, type=\"full\", id=id, elements=sorted(have))
+    for p in peers:",
+        ),
+        ("PERIOD = 0.5", "PERIOD, ALWAYS = 0.5, True"),
+    ];
+    edit(&env, "anti-entropy.py", &edits);
+    env.assert_succeeds("splitbrain grade anti-entropy --item search --bin anti-entropy.py");
+
+    edits.push(("0.5, True", "0.5, False"));
+    assert_caught(&env, ("anti-entropy", "search"), &edits, "wasted-bandwidth");
+}
+
+#[test]
 fn late_copy_must_not_replace_a_newer_version() {
     let env = require!(set_up(&["go"]));
     let grade = "splitbrain grade quorum-kv --item late-copy --item slow-peer --dir quorum-kv";

@@ -1,7 +1,8 @@
 //! The `bandwidth` check: digests stay small as the set grows, and nodes that are in sync do not
 //! exchange their sets.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use checker::history::Operation;
 use checker::report::{Anomaly, AnomalyCollector, AnomalyKind, CheckResult, Evidence};
@@ -15,7 +16,7 @@ use crate::timeline::FaultTimeline;
 /// The size up to which any digest is small. SHA-512 takes 128 hexadecimal digits.
 const SMALL_DIGEST_BYTES: u64 = 256;
 /// The number of elements below which a set is too small to be told from a digest.
-const MIN_ELEMENTS: u64 = 100;
+pub(super) const MIN_ELEMENTS: u64 = 100;
 /// The time in which nodes that are in sync may finish the exchanges that they began earlier.
 const SETTLE_NS: u64 = 6_000_000_000;
 
@@ -28,6 +29,11 @@ pub(super) struct BandwidthCheck {
     complete_nodes: BTreeSet<String>,
     /// The first digest which showed that all nodes are complete, with no fault since.
     in_sync_since: Option<Operation>,
+    /// Whether a message has been dropped. Its retry may come arbitrarily late, so each link then
+    /// gets [`SETTLE_NS`] from its first transfer.
+    has_dropped: bool,
+    /// The time of the first transfer on each link since the nodes are in sync.
+    first_transfer_ns: BTreeMap<(Arc<str>, Arc<str>), u64>,
     first_digest_bytes: Option<u64>,
     /// The digest of the largest set.
     largest_set: Option<DigestSample>,
@@ -79,17 +85,26 @@ impl BandwidthCheck {
         let Some(since) = &self.in_sync_since else {
             return;
         };
-        if message.time_ns < since.completion.time_ns + SETTLE_NS {
+        let body = message.body.get();
+        let carried = self.count_elements_in(body);
+        let total = self.tracker.attempted.len();
+        let is_transfer = 2 * carried >= total;
+
+        let mut start_ns = since.completion.time_ns;
+        if is_transfer && self.has_dropped {
+            let link = (Arc::clone(&message.src), Arc::clone(&message.dest));
+            start_ns = *self
+                .first_transfer_ns
+                .entry(link)
+                .or_insert(message.time_ns);
+        }
+        if message.time_ns < start_ns + SETTLE_NS {
             return;
         }
 
-        let body = message.body.get();
         self.idle_messages += 1;
         self.idle_bytes += body.len() as u64;
-
-        let carried = self.count_elements_in(body);
-        let total = self.tracker.attempted.len();
-        if 2 * carried >= total && self.needless_transfer.is_none() {
+        if is_transfer && self.needless_transfer.is_none() {
             let summary = format!(
                 "Unnecessary transfer: {} sent {carried} elements ({} bytes) to {} at {:.1} s, \
                  although every node has had all {total} since {:.1} s.",
@@ -182,12 +197,11 @@ impl Monitor for BandwidthCheck {
             Event::Complete(op) if op.invocation.f == "digest" && op.is_ok() => {
                 self.on_digest(op, &bounds);
             }
-            Event::Message(message)
-                if message.is_internal && message.kind == MessageEventKind::Send =>
-            {
-                self.on_peer_message(message);
-            }
-
+            Event::Message(message) if message.is_internal => match message.kind {
+                MessageEventKind::Send => self.on_peer_message(message),
+                MessageEventKind::Drop => self.has_dropped = true,
+                MessageEventKind::Deliver => {}
+            },
             _ => {}
         }
 
@@ -195,6 +209,7 @@ impl Monitor for BandwidthCheck {
         if has_new_element || faults.is_active() {
             self.complete_nodes.clear();
             self.in_sync_since = None;
+            self.first_transfer_ns.clear();
         }
     }
 

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use protocol::{Expected, Reply, Request, number};
 use serde_json::{Map, Value, json};
 
+use super::bandwidth::MIN_ELEMENTS;
 use super::tracker::parse_elements;
 use crate::client::generator::{ClientContext, GeneratedOp, Generator, RunSetup, ScriptError};
 use crate::client::steps::{ClientQueues, StepScheduler};
@@ -54,6 +55,7 @@ pub(super) struct AntiEntropyGenerator {
     has_probed: bool,
     /// Whether the clients follow a script. The final phase then does not test the digests.
     is_scripted: bool,
+    checks_bandwidth: bool,
     /// The latest responses of each node in the current pass of final operations, by node index.
     final_states: BTreeMap<usize, FinalState>,
 }
@@ -95,6 +97,7 @@ impl AntiEntropyGenerator {
             in_final_phase: false,
             has_probed: false,
             is_scripted: false,
+            checks_bandwidth: setup.options.is_check_enabled("bandwidth"),
             final_states: BTreeMap::new(),
         }
     }
@@ -354,6 +357,14 @@ impl Generator for AntiEntropyGenerator {
                 sync_op(&self.final_digest(0), Some(&list))
             }
         })
+    }
+
+    /// Changes nothing, so that the closing round shows the traffic of nodes that are in sync.
+    fn next_closing_op(&mut self, step: u32, process: ClientContext) -> Option<GeneratedOp> {
+        let is_measurable = self.checks_bandwidth
+            && process.nodes_communicate
+            && self.known[0].len() as u64 >= MIN_ELEMENTS;
+        (is_measurable && !self.is_scripted && step == 0 && process.slot == 0).then(digest_op)
     }
 
     fn extract_result(
