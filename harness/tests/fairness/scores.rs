@@ -109,7 +109,7 @@ fn quorum_store_in_two_files_must_report_its_values() {
     let notes = assert_scores(
         &env,
         &grade_item("quorum-kv", "empty-quorum"),
-        &[Some(15), Some(0)],
+        &[Some(12), Some(0)],
     );
     assert!(notes.contains("random words"), "{notes}");
 }
@@ -174,6 +174,6 @@ fn simultaneous_writes_need_no_tiebreaker_but_a_constant_timestamp_fails() {
     assert_scores(
         &env,
         &grade_item("lww-kv", "cluster --item races"),
-        &[Some(10), Some(0)],
+        &[Some(8), Some(0)],
     );
 }

@@ -83,7 +83,7 @@ fn each_challenge_runs_its_own_program() {
         assert_eq!(grade_class(&env, &format!("{items} {flags}")), [expected]);
     }
     assert_eq!(
-        grade_class(&env, "--program 'src/{item}.py'"),
+        grade_class(&env, "--program 'src/{item}.py' --out other"),
         ["no-program"]
     );
 

@@ -24,7 +24,7 @@ const DELAY: &str = "nemesis=[\"delay\"]";
 
 /// Every option, with a value, and another option without which it may be refused. The values are
 /// valid in both JSON and TOML.
-const OPTIONS: [(&str, &str, &str); 40] = [
+const OPTIONS: [(&str, &str, &str); 42] = [
     ("availability", "0.5", ""),
     ("concurrency", "3", ""),
     ("date", "\"2030-06-01\"", ""),
@@ -56,6 +56,7 @@ const OPTIONS: [(&str, &str, &str); 40] = [
     ("power_at_sync", "2", ""),
     ("rate", "10", ""),
     ("recovery", "0.001", ""),
+    ("rounds", "2", ""),
     ("scans", "true", ""),
     ("service_failure", "1", ""),
     ("services", "false", ""),
@@ -64,6 +65,7 @@ const OPTIONS: [(&str, &str, &str); 40] = [
     ("timeout", "1", ""),
     ("topology", "\"line\"", ""),
     ("unsynced_boot", "true", "power_at_sync=1"),
+    ("uptime_gap", "100", ""),
     ("without", "[\"progress\"]", ""),
 ];
 

@@ -2,14 +2,13 @@
 
 use support::require;
 
-use super::{OLD_ACK_CANCELS, edit, set_up};
+use super::{edit, set_up};
 
 #[test]
 fn failed_search_is_shrunk_to_one_round() {
     let env = require!(set_up(&[])).with_shrinking();
-    edit(&env, "lww-kv.py", &[OLD_ACK_CANCELS]);
 
-    let grade = env.run_json("grade lww-kv --item search --bin lww-kv.py");
+    let grade = env.run_json("grade counter --item search --bin push_on_add.py");
 
     let reduction = &grade["items"][0]["runs"][0]["reduction"];
     assert_eq!(reduction["smallest"]["stats"]["rounds"], 1, "{grade:#}");

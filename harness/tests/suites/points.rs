@@ -26,16 +26,24 @@ fn each_mistake_fails_its_own_items() {
     let env = require!(TestEnv::new());
 
     for (suite, program, expected) in [
-        ("counter", "counter_no_retry", "partition long-outage"),
+        (
+            "counter",
+            "counter_no_retry",
+            "partition long-outage search",
+        ),
         (
             "counter",
             "counter_one_gossip",
-            "cluster unreliable reordered partition long-outage isolated",
+            "cluster unreliable reordered partition long-outage isolated search",
         ),
-        ("vector-kv", "vector_no_prune", "dominates-some alone"),
+        (
+            "vector-kv",
+            "vector_no_prune",
+            "dominates-some alone unreliable search races",
+        ),
         ("vector-kv", "vector_resolve_replaces", ""),
         ("anti-entropy", "entropy_counts_received", ""),
-        ("anti-entropy", "entropy_always_full", "bandwidth"),
+        ("anti-entropy", "entropy_always_full", "bandwidth search"),
     ] {
         for seed in 2..2 + sample::count(1, 1) {
             let args =
@@ -68,7 +76,7 @@ fn advice_fits_the_evidence() {
         (
             "grade lww-kv --item alone",
             "lww_merge_stops_early",
-            "(kv_merge) gave the node",
+            "Wrong merge count",
         ),
         (
             "grade gossip-glomers --item 3a",

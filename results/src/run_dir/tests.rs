@@ -273,7 +273,10 @@ fn completion_without_invocation_is_rejected() {
     let path = root.path().join(HISTORY_FILE);
     let history = read_text(&path).expect("read file");
     std::fs::write(&path, history.replacen("invoke", "ok", 1)).expect("write succeeds");
-    assert!(matches!(read_events(&dir), Err(RunDirError::Parse { .. })));
+    assert!(matches!(
+        read_events(&dir),
+        Err(RunDirError::ParseLine { line: 1, .. })
+    ));
 }
 
 #[test]

@@ -12,7 +12,7 @@ use crate::run_dir::{RunDirError, read_json, write_json};
 /// The facts from which a later command decides what it may keep. Each kind of result has only
 /// those that it needs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
+#[serde(default, tag = "schema", rename = "splitbrain/inputs/1")]
 pub struct Inputs {
     /// The hash of the Splitbrain binary.
     pub splitbrain: String,

@@ -34,7 +34,7 @@ const STEPS: [ShrinkStep; 14] = [
     ShrinkStep::FairSchedule,
     ShrinkStep::Witness,
     ShrinkStep::Prefix,
-    ShrinkStep::Suffix,
+    ShrinkStep::Ends,
     ShrinkStep::Keys,
     ShrinkStep::Script,
     ShrinkStep::Functions,

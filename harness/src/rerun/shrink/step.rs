@@ -30,8 +30,8 @@ pub enum ShrinkStep {
     Witness,
     /// Removes the operations after the last one of the anomaly.
     Prefix,
-    /// Keeps only the last few operations, whose loss no later one can have repaired.
-    Suffix,
+    /// Keeps only the first few operations, or the last few, whose loss no later one can repair.
+    Ends,
     /// Keeps only the operations on the keys of the anomaly.
     Keys,
     /// Does the same with a script of their requests. A generator that depends on responses would
@@ -65,7 +65,7 @@ impl ShrinkStep {
             Self::FairSchedule | Self::Switches => "thread switches",
             Self::Witness
             | Self::Prefix
-            | Self::Suffix
+            | Self::Ends
             | Self::Keys
             | Self::Script
             | Self::Functions
@@ -86,7 +86,7 @@ impl ShrinkStep {
             Self::TimeLimit => size.format_time_limit(),
             Self::Witness
             | Self::Prefix
-            | Self::Suffix
+            | Self::Ends
             | Self::Keys
             | Self::Script
             | Self::Functions
@@ -110,8 +110,10 @@ const FAULT_DURATION_PARTS: u64 = 4;
 
 /// The schedules with which a round is tried alone. Even ones also draw other losses.
 const ROUND_VARIATIONS: [u32; 4] = [0, 2, 4, 6];
-/// The numbers of last operations that are tried alone.
-const SUFFIX_LENGTHS: [usize; 3] = [2, 8, 32];
+/// The numbers of first and of last operations that are tried alone.
+const END_LENGTHS: [usize; 3] = [2, 8, 32];
+/// Up to this many operations, bisection is cheap, and tends to find an earlier failure.
+const MAX_BISECTED_OPS: usize = 128;
 
 /// Simplifications of the network, starting with the most aggressive.
 const NETWORK_REDUCTIONS: &[fn(&Plan) -> Plan] = &[
@@ -140,7 +142,7 @@ impl ShrinkStep {
             }
             Self::Witness => keep_only(&trace.select(|op| op.is_witness), trace, fails),
             Self::Prefix => keep_only(&trace.up_to_witness(), trace, fails),
-            Self::Suffix => keep_suffix(trace, fails),
+            Self::Ends => keep_one_end(plan, trace, fails),
             Self::Keys => keep_only(&trace.select(|op| op.has_witness_key), trace, fails),
             // The times of a script count from the start of a single round.
             Self::Script if !plan.rounds.is_empty() => {}
@@ -204,16 +206,29 @@ fn shrink_rounds(plan: &Plan, trace: &RunTrace, fails: TryEdit<'_>) {
     }
 }
 
-/// Tries ever longer suffixes, if the anomaly has only final reads to point to.
-fn keep_suffix(trace: &RunTrace, fails: TryEdit<'_>) {
-    if trace.operations.iter().any(|op| op.is_witness) {
+/// Tries ever longer prefixes and suffixes of a drawn round, or of a long run whose anomaly has only
+/// final reads to point to.
+fn keep_one_end(plan: &Plan, trace: &RunTrace, fails: TryEdit<'_>) {
+    let has_rounds = !plan.rounds.is_empty();
+    let is_short = trace.operations.len() <= MAX_BISECTED_OPS;
+    let has_witness = trace.operations.iter().any(|op| op.is_witness);
+    if !has_rounds && (is_short || has_witness) {
         return;
     }
-    let all = trace.select(|_| true);
-    for length in SUFFIX_LENGTHS {
-        if 2 * length > all.len() || fails(&|plan| plan.with_operations(&all[all.len() - length..]))
-        {
+
+    let has_keys = trace.operations.iter().any(|op| op.has_witness_key);
+    let all = trace.select(|op| op.has_witness_key || !has_keys);
+    // Fewer operations meet other random losses, so one attempt says little.
+    let variations: &[u32] = if has_rounds { &ROUND_VARIATIONS } else { &[0] };
+    for length in END_LENGTHS {
+        if 2 * length > all.len() || fails(&|plan| plan.with_operations(&all[..length])) {
             return;
+        }
+        let last = &all[all.len() - length..];
+        for &variation in variations {
+            if fails(&|plan| plan.with_operations(last).nearby(variation)) {
+                return;
+            }
         }
     }
 }

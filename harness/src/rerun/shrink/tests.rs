@@ -177,11 +177,11 @@ fn summaries_list_every_reduction() {
         ));
     }
     insta::assert_snapshot!(text, @"
-    500 operations, 15 faults, 5 nodes, 20 s to 2 operations, 1 fault, 2 nodes, 3.523 s in 54 runs
+    500 operations, 15 faults, 5 nodes, 20 s to 2 operations, 1 fault, 2 nodes, 3.523 s in 60 runs
     faults: 15 > 1, 9 runs
     nodes: 5 > 2, 4 runs
     thread switches: 0 > fair schedule, 1 runs
-    operations: 500 > 2, 24 runs
+    operations: 500 > 2, 30 runs
     network: 20 ms exponential, 5% lost > default, 1 runs
     time: 20 s > 3.523 s, 14 runs
     fault duration: 26.632 s > 0.001 s, 1 runs

@@ -169,8 +169,7 @@ pub(in crate::run) fn add_opened_files(
             continue;
         };
 
-        let Some(hash) = short_hash(&bytecode_source(file.real_path), &mut budget, spec.settings)
-        else {
+        let Some(hash) = short_hash(&file.real_path, &mut budget, spec.settings) else {
             continue;
         };
 
@@ -239,7 +238,7 @@ impl FileLocator<'_> {
         if let Some(project) = &self.project
             && let Ok(name) = visible_path.strip_prefix(&self.project_copy)
         {
-            let real_path = project.join(name).canonicalize().ok()?;
+            let real_path = bytecode_source(project.join(name)).canonicalize().ok()?;
             if !real_path.starts_with(project) {
                 return None;
             }
@@ -259,7 +258,7 @@ impl FileLocator<'_> {
         }
 
         let name = relative_to_program(visible_path).unwrap_or_else(|| visible_path.to_owned());
-        let real_path = path.canonicalize().ok()?;
+        let real_path = bytecode_source(path.to_owned()).canonicalize().ok()?;
         let is_readable = self
             .sandboxes
             .iter()

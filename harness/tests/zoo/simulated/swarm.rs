@@ -336,9 +336,11 @@ fn minimal_campaign_plans_faults_for_every_workload_and_scenario() {
 
         for number in 0..sample::count(3, 10) as u32 {
             let run = campaign.plan_run(0, number);
+            let scenario = workloads::resolve_scenario(&run.options).expect(name);
+            let allows_faults = !scenario.default_faults(run.options.node_count).is_empty();
             let plan = Plan::generate(vec![], run.seed, run.options).expect(name);
             let has_random_fault = plan.faults.iter().any(|fault| fault.table.is_none());
-            assert!(has_random_fault, "{name}");
+            assert_eq!(has_random_fault, allows_faults, "{name}");
         }
     }
 }

@@ -31,8 +31,9 @@ const COLLISIONS: [[[u64; 2]; 2]; 2] = [
     [[134_196, 135_460], [133_172, 136_484]],
 ];
 
-/// An element that the first node gets just before its set is offered to the others.
-const EXTRA_ELEMENT: u64 = 4_000_037;
+/// An element that the first node gets just before its set is offered to the others. Between
+/// the elements of [`COLLISIONS`], it would tell their concatenations apart.
+const EXTRA_ELEMENT: u64 = 400_000_037;
 
 /// The operation generator for the `anti-entropy` workload.
 pub(super) struct AntiEntropyGenerator {

@@ -263,6 +263,20 @@ fn final_resolve_does_not_hide_a_lost_sibling() {
 }
 
 #[test]
+fn final_put_may_precede_the_resolve() {
+    let script = format!(
+        "n0 kv_put@x {ALICE} -> {{status='written'}};
+         n0>n1 {{}};
+         {};
+         n1 kv_put@x {BOB} -> {{status='written'}};
+         n0 kv_resolve@x {BOTH} -> {{}}; {}",
+        final_gets(&[ALICE], &[ALICE]),
+        final_gets(&[BOTH], &[BOTH])
+    );
+    assert_ends_with(VECTOR, &script, Pass);
+}
+
+#[test]
 fn only_shared_keys_need_final_gets() {
     let gets = final_gets(&[ALICE, BOB], &[ALICE, BOB]);
     let prefix = format!("{}; n0>n1 {{}}", concurrent_puts());

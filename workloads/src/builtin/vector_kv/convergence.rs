@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use checker::ModelKind;
-use checker::history::Operation;
+use checker::history::{Invocation, Operation};
 use checker::models::MvResponse;
 use checker::report::{CheckResult, Evidence};
 use serde_json::{Value, json};
@@ -20,14 +20,17 @@ use crate::timeline::FaultTimeline;
 /// The greatest clock entry that the model accepts. Only a faulty node returns a greater one.
 const MAX_CLOCK_ENTRY: u64 = (1 << 62) - 1;
 
-/// Checks each shared key as an eventually consistent `mv-register`. Nodes that never communicate
-/// are exempt.
+/// Checks each shared key as an eventually consistent `mv-register`, at the end of the run and
+/// before the closing round resolves the key. Nodes that never communicate are exempt.
 #[derive(Debug)]
 pub(super) struct ConvergenceCheck {
     state: FinalState<Sibling>,
     keys: BTreeSet<String>,
+    /// The keys that have been updated since their last final read.
+    unread_keys: BTreeSet<String>,
     node_count: usize,
     nodes_communicate: bool,
+    findings: Findings,
 }
 
 impl Version for Sibling {
@@ -50,8 +53,10 @@ impl ConvergenceCheck {
         Self {
             state: FinalState::new(nodes),
             keys: BTreeSet::new(),
+            unread_keys: BTreeSet::new(),
             node_count: nodes.len(),
             nodes_communicate: false,
+            findings: Findings::default(),
         }
     }
 }
@@ -63,9 +68,21 @@ impl Monitor for ConvergenceCheck {
 
     fn on_event(&mut self, event: &Event, _: &FaultTimeline) {
         match event {
+            Event::Invoke(op) => self.on_invoke(op),
             Event::Complete(op) => self.on_complete(op),
             Event::Message(message) => self.nodes_communicate |= message.is_internal,
-            Event::Invoke(_) | Event::Fault(_) | Event::Node(_) => {}
+            Event::Fault(_) | Event::Node(_) => {}
+        }
+    }
+
+    fn on_invoke(&mut self, op: &Invocation) {
+        // Clients resolve a key once the nodes agree on it, so check the agreed state now.
+        if !op.is_final || op.f != "kv_resolve" {
+            return;
+        }
+        let key = op_key(op);
+        if self.keys.contains(key) && !self.unread_keys.contains(key) {
+            self.state.check(key, encode, &mut self.findings);
         }
     }
 
@@ -87,12 +104,14 @@ impl Monitor for ConvergenceCheck {
                 siblings.dedup_by(|left, right| left.clock == right.clock);
             }
             self.state.set_read(key, op, siblings);
+            self.unread_keys.remove(key);
         } else if let Some(sibling) = Sibling::from_value(&op.invocation.value)
             && op.is_ok()
             && key != CONTESTED_KEY
             && (f == "kv_resolve" || put_outcome(op) != Some(MvResponse::Rejected))
         {
             self.state.push_update(key, op, sibling);
+            self.unread_keys.insert(key.to_owned());
         }
     }
 
@@ -121,7 +140,7 @@ impl Monitor for ConvergenceCheck {
     }
 
     fn finish(&mut self) -> CheckResult {
-        let mut findings = Findings::default();
+        let mut findings = std::mem::take(&mut self.findings);
         if !self.nodes_communicate {
             self.keys.clear();
         }
