@@ -102,10 +102,11 @@ fn find_failures(
     failures
 }
 
-/// Prefers a run without thread switches, which distract from a plain mistake, and then the one
-/// that is the cheapest to shrink.
-fn rank(run: &VerdictDocument) -> (bool, f64) {
-    (!run.options["explore"].is_null(), estimate_search(run))
+/// Prefers a run without thread switches, which distract from a plain mistake, then one without
+/// drawn rounds, whose faults overlap, and then the one that is the cheapest to shrink.
+fn rank(run: &VerdictDocument) -> (bool, bool, f64) {
+    let explores = !run.options["explore"].is_null();
+    (explores, run.stats.rounds.is_some(), estimate_search(run))
 }
 
 /// Replaces the run in its item, and in those of the nested suites that repeat it.

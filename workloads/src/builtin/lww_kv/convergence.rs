@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use checker::ModelKind;
 use checker::history::Operation;
 use checker::report::{CheckResult, Evidence};
+use checker::{EventKind, ModelKind};
 use protocol::error_code::KEY_DOES_NOT_EXIST;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::entry::Entry;
 use super::keys::is_tie_key;
@@ -26,6 +26,8 @@ pub(super) struct ConvergenceCheck {
     state: FinalState<Entry>,
     /// The acknowledged writes of each checked key. The list is empty if only merges wrote the key.
     writes: BTreeMap<String, Vec<Write>>,
+    /// The values of the writes of each key that were not acknowledged, but may have happened.
+    uncertain_values: BTreeMap<String, Vec<Value>>,
     /// Whether the run requires a rule for equal timestamps.
     checks_ties: bool,
 }
@@ -36,8 +38,8 @@ struct Write {
     entry: Entry,
     /// The history indices from its invocation to its completion.
     span: Range<u64>,
-    /// The time of its invocation.
-    time_ns: u64,
+    /// The times of its invocation and its completion. A paused node reads its clock late.
+    span_ns: Range<u64>,
 }
 
 impl Version for Entry {
@@ -49,6 +51,7 @@ impl ConvergenceCheck {
         Self {
             state: FinalState::new(nodes),
             writes: BTreeMap::new(),
+            uncertain_values: BTreeMap::new(),
             checks_ties,
         }
     }
@@ -77,16 +80,26 @@ impl ConvergenceCheck {
         findings
     }
 
-    /// Returns whether nearly simultaneous writes share the greatest timestamp of `key`.
+    /// Returns whether writes that may have been nearly simultaneous share the greatest timestamp
+    /// of `key`.
     fn ends_in_tie(&self, key: &str) -> bool {
         let newest = self.state.versions(key).map(|entry| &entry.ts).max();
-        let mut times_ns: Vec<u64> = self.writes[key]
-            .iter()
-            .filter(|write| Some(&write.entry.ts) == newest)
-            .map(|write| write.time_ns)
-            .collect();
-        times_ns.sort_unstable();
-        matches!(times_ns[..], [first, .., last] if last - first <= MAX_TIE_NS)
+        let is_newest = |entry: &Entry| Some(&entry.ts) == newest;
+
+        let uncertain = self
+            .uncertain_values
+            .get(key)
+            .map_or(&[][..], Vec::as_slice);
+        let mut versions = self.state.versions(key);
+        if versions.any(|entry| is_newest(entry) && uncertain.contains(entry.value())) {
+            return true;
+        }
+
+        let mut tied = Vec::from_iter(&self.writes[key]);
+        tied.retain(|write| is_newest(&write.entry));
+        let last_start_ns = tied.iter().map(|write| write.span_ns.start).max();
+        let first_end_ns = tied.iter().map(|write| write.span_ns.end).min();
+        tied.len() >= 2 && last_start_ns <= first_end_ns.map(|end_ns| end_ns + MAX_TIE_NS)
     }
 
     /// Counts the acknowledged writes of `key` that lost to the newest entry although they were
@@ -116,7 +129,7 @@ impl ConvergenceCheck {
         let write = Write {
             entry: entry.clone(),
             span: op.invocation.index..op.completion.index,
-            time_ns: op.invocation.time_ns,
+            span_ns: op.invocation.time_ns..op.completion.time_ns,
         };
         self.writes.entry(key.to_owned()).or_default().push(write);
         self.state.push_update(key, op, entry);
@@ -152,6 +165,11 @@ impl Monitor for ConvergenceCheck {
     fn on_complete(&mut self, op: &Operation) {
         match op.invocation.f.as_str() {
             "write" if op.is_ok() => self.on_acknowledged_write(op),
+            "write" if op.completion.kind == EventKind::Info => {
+                let key = op_key(&op.invocation).to_owned();
+                let values = self.uncertain_values.entry(key).or_default();
+                values.push(op.invocation.value.clone());
+            }
             "kv_merge" => self.on_merge(op),
             "kv_read" if op.invocation.is_final => self.on_final_read(op),
             _ => {}

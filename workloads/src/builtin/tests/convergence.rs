@@ -183,6 +183,18 @@ fn lww_tie_key_prolongs_the_final_phase_but_is_left_to_the_ties_check() {
 }
 
 #[test]
+fn lww_excuses_a_tie_only_if_its_writes_may_have_been_simultaneous() {
+    let reads = "final; n0 kv_read@x -> {value='b', ts=1}; n1 kv_read@x -> {value='a', ts=1}";
+    for (first_response, expected) in [("timeout", Pass), ("{value='a', ts=1}", Fail(Diverged))] {
+        let script = format!(
+            "without ties; n0 write@x 'a' -> {first_response}; wait 2000;
+             n0 write@x 'b' -> {{value='b', ts=1}}; {reads}"
+        );
+        assert_eq!(play(LWW, &script).outcome(), expected, "{script}");
+    }
+}
+
+#[test]
 fn lww_may_lose_a_later_write_with_an_older_timestamp() {
     let script = "n1 write@x 'earlier' -> {value='earlier', ts=1};
                   n0 write@x 'winner' -> {value='winner', ts=3};
