@@ -105,3 +105,18 @@ fn commands_accept_the_layouts_of_grade() {
     );
     assert_eq!(campaign["cells"][0]["runs"], 1, "{campaign:#}");
 }
+
+#[test]
+fn scenario_can_state_the_faults_that_its_programs_must_survive() {
+    let env = require!(set_up(&["go"]));
+    env.write(
+        "c.toml",
+        &campaign_file(2, "run = [{ workload = 'quorum-kv-overwrite' }]"),
+    );
+
+    env.assert_prints(
+        "splitbrain campaign c.toml --dir quorum-kv",
+        0,
+        "Not tested: partition",
+    );
+}

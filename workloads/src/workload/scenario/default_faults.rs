@@ -36,7 +36,9 @@ impl Scenario {
     /// A server behind an adapter only borrows the requests of a built-in workload. It is not a
     /// solution of that exercise, so it gets none of its allowances.
     fn required_faults(&self) -> Vec<Fault> {
-        if self.adapter.is_some() && self.workload.options.workload_text.is_none() {
+        if let Some(faults) = &self.stated_faults {
+            faults.clone()
+        } else if self.adapter.is_some() && self.workload.options.workload_text.is_none() {
             Fault::defaults()
         } else {
             self.workload.faults.clone()

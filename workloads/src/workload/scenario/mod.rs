@@ -100,6 +100,8 @@ pub struct Scenario {
     pub faults: Vec<ScheduledFault>,
     /// Whether a fault on named links counts even if the programs do not use them.
     pub(crate) may_avoid_links: bool,
+    /// The faults that correct programs must survive, unless they are those of the workload.
+    stated_faults: Option<Vec<crate::fault::Fault>>,
     /// The conditions that must hold at the end of the run.
     pub checks: Vec<Check>,
     /// For each package that must be installed, a command or an absolute path that it provides.
@@ -163,6 +165,7 @@ impl Scenario {
             adapter: None,
             faults: Vec::new(),
             may_avoid_links: false,
+            stated_faults: None,
             checks: Vec::new(),
             packages: BTreeMap::new(),
             search_path: Vec::new(),

@@ -16,6 +16,7 @@ use super::tables::{
 };
 use super::transport::Transport;
 use super::{Check, Scenario, Scope, TaskPhase};
+use crate::fault::Fault;
 use crate::options::{RunOptions, unknown_name_message};
 use crate::rules::RawRule;
 use crate::syntax::toml_file::{FileErrors, TableCursor, TomlFile, single_line};
@@ -92,6 +93,9 @@ struct RawHeader {
     /// fault has tested nothing.
     #[serde(default)]
     may_avoid_links: bool,
+    /// The faults that correct programs must survive, in place of those of the workload. Rounds and
+    /// campaigns draw from them.
+    faults: Option<Vec<Fault>>,
     /// Directories to search for commands after PATH. One component may be `*`, as in
     /// "/usr/lib/postgresql/*/bin".
     #[serde(default)]
@@ -150,6 +154,7 @@ pub(crate) fn parse(text: &str, find: WorkloadResolver<'_>) -> Result<Scenario, 
             packages: raw.packages,
             search_path: header.path,
             may_avoid_links: header.may_avoid_links,
+            stated_faults: header.faults,
             embedded_files: raw.embedded.files,
             shipped_files: raw.embedded.shipped,
             replaced_paths: raw.embedded.replaced,
