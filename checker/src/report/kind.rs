@@ -6,7 +6,7 @@ use arrayvec::ArrayString;
 use serde::{Deserialize, Serialize};
 
 /// The maximum length of the id of a kind.
-const MAX_ID_BYTES: usize = 40;
+const MAX_ID_BYTES: usize = 32;
 
 /// One row of the catalogue.
 struct KindDef {

@@ -32,7 +32,8 @@ impl Given {
             (Some(program), None) if is_built_in && program.args.is_empty() => &program.bin,
             _ => return Ok(self),
         };
-        if !lookup::is_dir(path) && !(lookup::is_file(path) && is_archive(path)) {
+        let is_packed = lookup::is_file(path) && is_archive(path);
+        if !lookup::is_dir(path) && !is_packed {
             return Ok(self);
         }
 

@@ -109,14 +109,9 @@ fn commands_accept_the_layouts_of_grade() {
 #[test]
 fn scenario_can_state_the_faults_that_its_programs_must_survive() {
     let env = require!(set_up(&["go"]));
-    env.write(
-        "c.toml",
-        &campaign_file(2, "run = [{ workload = 'quorum-kv-overwrite' }]"),
-    );
+    let tables = "program = [{ name = 'mine', dir = 'quorum-kv' }]
+        run = [{ workload = 'quorum-kv-overwrite' }]";
+    env.write("c.toml", &campaign_file(2, tables));
 
-    env.assert_prints(
-        "splitbrain campaign c.toml --dir quorum-kv",
-        0,
-        "Not tested: partition",
-    );
+    env.assert_prints("splitbrain campaign c.toml", 0, "Not tested: partition");
 }

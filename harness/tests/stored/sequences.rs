@@ -86,7 +86,7 @@ impl Course {
                     break_submission(&self.env, student);
                 } else {
                     fs::remove_file(self.env.file_path(&format!("class/{student}/courselib.py")))
-                        .unwrap();
+                        .expect("it exists");
                 }
             }
             Step::AddFile(choice, name) => {
@@ -185,10 +185,13 @@ impl Course {
             .env
             .run_json(&format!("report {dir} --events /dev/null"));
         for ((student, id), points) in &self.points {
-            let index = STUDENTS.iter().position(|name| name == student).unwrap();
+            let index = STUDENTS
+                .iter()
+                .position(|name| name == student)
+                .expect("a student");
             let items = class["submissions"][index]["grade"]["items"]
                 .as_array()
-                .unwrap();
+                .expect("items");
             let item = items
                 .iter()
                 .find(|item| item["id"] == *id)
@@ -219,8 +222,9 @@ fn no_sequence_changes_a_file_of_the_user_or_loses_a_grade() {
     };
 
     proptest!(config, |(is_in_store: bool, steps in proptest::collection::vec(step(), 16..24))| {
+        let env = class_env(&STUDENTS).unwrap_or_else(|_| panic!("it was available"));
         let mut course = Course {
-            env: class_env(&STUDENTS).ok().expect("it was available").with_own_cache(),
+            env: env.with_own_cache(),
             is_in_store,
             is_broken: BTreeMap::new(),
             points: BTreeMap::new(),

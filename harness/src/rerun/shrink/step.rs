@@ -206,8 +206,8 @@ fn shrink_rounds(plan: &Plan, trace: &RunTrace, fails: TryEdit<'_>) {
     }
 }
 
-/// Tries ever longer prefixes and suffixes of a drawn round, or of a long run whose anomaly has only
-/// final reads to point to.
+/// Tries ever longer prefixes and suffixes of a drawn round, or of a long run whose anomaly has
+/// only final reads to point to.
 fn keep_one_end(plan: &Plan, trace: &RunTrace, fails: TryEdit<'_>) {
     let has_rounds = !plan.rounds.is_empty();
     let is_short = trace.operations.len() <= MAX_BISECTED_OPS;
