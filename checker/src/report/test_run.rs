@@ -1,8 +1,14 @@
 //! [`TestRun`]: the result of a process that runs tests.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+
+use crate::formatting::{format_truncated_list, pluralize};
+
+/// The number of tests that are named for one reason to skip them.
+const MAX_NAMED_SKIPS: usize = 3;
 
 /// The exit code of a process, and the reports of its test runner.
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
@@ -22,6 +28,9 @@ pub struct TestRun {
 pub struct RunnerSummary {
     /// The number of passed tests. It is missing if some have passed, but were not counted.
     pub passed: Option<u64>,
+    /// The number of skipped tests, if the runner has counted any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub skipped: Option<u64>,
     /// Whether a test has failed in any attempt.
     pub has_failures: bool,
     /// Whether a test was skipped, and the runner cannot tell if the code under test did that.
@@ -44,7 +53,7 @@ pub struct TestResult {
     /// The place of a failure, such as `test_pay.py:7`, or of a skip from outside the test's file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub location: Option<String>,
-    /// The first line of the message of a failure.
+    /// The first line of the message of a failure, or the reason for a skip.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
 }
@@ -113,6 +122,40 @@ impl TestRun {
         let named = self.tests.iter().filter(|test| test.has_passed()).count();
         let counted = self.summary.and_then(|summary| summary.passed);
         counted.unwrap_or(named as u64)
+    }
+
+    /// Returns the number of skipped tests, as far as the runner counts or names them.
+    #[must_use]
+    pub fn skipped_count(&self) -> u64 {
+        let named = self.tests_with(TestStatus::Skipped).count();
+        let counted = self.summary.and_then(|summary| summary.skipped);
+        counted.unwrap_or(0).max(named as u64)
+    }
+
+    /// Returns a sentence for each reason for which tests were skipped.
+    #[must_use]
+    pub fn describe_skips(&self) -> Vec<String> {
+        let mut names_by_reason = BTreeMap::<_, Vec<String>>::new();
+        for test in self.tests_with(TestStatus::Skipped) {
+            let reason = test.error.as_deref();
+            names_by_reason.entry(reason).or_default().push(test.id());
+        }
+
+        let mut sentences = Vec::new();
+        let mut unnamed_count = self.skipped_count();
+        for (reason, names) in names_by_reason {
+            unnamed_count -= names.len() as u64;
+            let list = format_truncated_list(names.into_iter(), MAX_NAMED_SKIPS);
+            sentences.push(match reason {
+                Some(reason) => format!("Skipped {list}: {}.", reason.trim_end_matches('.')),
+                None => format!("Skipped {list}. The runner gave no reason."),
+            });
+        }
+        if unnamed_count > 0 {
+            let count = pluralize(unnamed_count, "test");
+            sentences.push(format!("Skipped {count}. See the runner's output for why."));
+        }
+        sentences
     }
 }
 

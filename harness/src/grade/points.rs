@@ -263,13 +263,16 @@ fn check_expectation(run: &Result<VerdictDocument, String>, expect: Verdict) -> 
 }
 
 /// Returns the note of a valid run. It joins the summaries of the measurements and of any check
-/// that warns about a result which Maelstrom would accept, and names a busy loop.
+/// that warns about a result which Maelstrom would accept, and names skipped tests and a busy loop.
 fn valid_run_note(run: &VerdictDocument) -> String {
     let mut summaries = Vec::new();
     for check in &run.checks {
         let is_measurement = matches!(check.name.as_str(), "limits" | "bandwidth");
         if is_measurement || check.maelstrom_passes.is_some() {
             summaries.push(check.summary.clone());
+        }
+        if let Some(test_run) = &check.test_run {
+            summaries.extend(test_run.describe_skips());
         }
     }
     if run.determinism == DeterminismLevel::Virtual {

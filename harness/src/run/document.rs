@@ -41,7 +41,7 @@ pub(super) fn write_verdict(
     scenario: &Scenario,
     directory: &RunDir,
     program: &Program,
-    mut run: FinishedRun,
+    run: FinishedRun,
     settings: &Settings,
 ) -> VerdictDocument {
     let mut report = run.outcome.report;
@@ -54,8 +54,10 @@ pub(super) fn write_verdict(
     name_waiting_line(&mut report.checks, run.stacks.as_ref());
     let mut base = base_verdict(directory, report.checks, run.recording, run.circumstances);
     base.evidence.uncaught = find_uncaught(plan, &run.nodes, &base);
-    run.warnings.extend(run.reproducibility.warnings);
-    run.warnings.extend(run.hints);
+    let mut warnings = run.warnings;
+    warnings.extend(describe_skips(&base.checks));
+    warnings.extend(run.reproducibility.warnings);
+    warnings.extend(run.hints);
 
     let is_complete = base.is_complete() && base.circumstances.error.is_none();
     let replayable = run.reproducibility.determinism == DeterminismLevel::Exact && is_complete;
@@ -69,19 +71,13 @@ pub(super) fn write_verdict(
     };
     let mut document = VerdictDocument {
         summary: format!("{}{suffix}", base.summary),
-        workload: match scenario.text {
-            Some(_) => scenario.name.clone(),
-            None => plan.options.workload.clone(),
-        },
-        bin: match &plan.dir {
-            Some(dir) if plan.bin.is_empty() => vec![dir.to_string_lossy().into_owned()],
-            _ => plan.bin.clone(),
-        },
+        workload: workload_name(plan, scenario),
+        bin: program_words(plan),
         seed: plan.seed.to_string(),
         time_mode: run.reproducibility.mode,
         determinism: run.reproducibility.determinism,
         determinism_reasons: run.reproducibility.determinism_reasons,
-        warnings: run.warnings,
+        warnings,
         confinement: crate::program::sandbox_policy::current_sandbox_info(has_network, settings),
         replayable,
         replay: if replayable {
@@ -122,6 +118,25 @@ pub(super) fn write_verdict(
 
     save_verdict(&mut document, directory);
     document
+}
+
+fn workload_name(plan: &Plan, scenario: &Scenario) -> String {
+    match scenario.text {
+        Some(_) => scenario.name.clone(),
+        None => plan.options.workload.clone(),
+    }
+}
+
+fn program_words(plan: &Plan) -> Vec<String> {
+    match &plan.dir {
+        Some(dir) if plan.bin.is_empty() => vec![dir.to_string_lossy().into_owned()],
+        _ => plan.bin.clone(),
+    }
+}
+
+fn describe_skips(checks: &[CheckResult]) -> Vec<String> {
+    let test_runs = checks.iter().flat_map(|check| &check.test_run);
+    test_runs.flat_map(|run| run.describe_skips()).collect()
 }
 
 /// Adds the line at which a test hangs to the anomalies of its timeout.

@@ -3,7 +3,7 @@
 use support::require;
 use support::test_env::TestEnv;
 
-use super::{TEST, has_pytest};
+use super::{TEST, has_pytest, write_go_module};
 
 /// The teacher's tests, for unittest and pytest. Three of them are not meant to pass.
 const PYTHON_TESTS: &str = "import lab, unittest
@@ -184,5 +184,35 @@ unittest.main()",
         let command = format!("{TEST} -- sh -c 'RUN=\"python3 test_it.py\"; {script}'");
 
         env.assert_prints(&command, exit_code, headline);
+    }
+}
+
+#[test]
+fn headline_counts_skipped_tests_and_the_report_says_why() {
+    let env = require!(TestEnv::with_tools(&["go", "node"]));
+    env.write("test_lab.py", PYTHON_TESTS);
+    env.write("lab.py", PYTHON_SOLUTION);
+    let node = "const test = require('node:test')
+        test('a', () => {}); test('b', { skip: 'offline' }, () => {})";
+    env.write("a.test.js", node);
+    let go = "func TestA(t *testing.T) {}\nfunc TestB(t *testing.T) { t.Skip(\"offline\") }";
+    write_go_module(&env, go);
+
+    let mut commands = vec![
+        ("-- python3 -m unittest", "2 tests"),
+        ("--seeds 2 -- python3 -m unittest", "2 tests"),
+        ("-- node --test", "1 test"),
+        ("-- go test ./...", "1 test"),
+    ];
+    if has_pytest(&env).is_ok() {
+        commands.push(("-- /usr/bin/python3 -m pytest", "2 tests"));
+    }
+    for (command, count) in commands {
+        let report = env.stdout(&format!("{TEST} {command}"));
+
+        let headline = report.lines().find(|line| line.starts_with("PASS: "));
+        let headline = headline.expect(&report);
+        assert!(headline.contains(&format!("{count} skipped")), "{report}");
+        assert!(report.contains(": offline."), "{report}");
     }
 }

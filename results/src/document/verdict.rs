@@ -189,6 +189,13 @@ impl VerdictDocument {
         rank_failures(checks).first().copied()
     }
 
+    /// Returns the number of tests that the runners of a run have skipped.
+    #[must_use]
+    pub fn count_skipped_tests(checks: &[CheckResult]) -> u64 {
+        let test_runs = checks.iter().flat_map(|check| &check.test_run);
+        test_runs.fold(0, |sum, run| sum.saturating_add(run.skipped_count()))
+    }
+
     /// Returns the summary of the check that `primary_failure` selects, or a message that all
     /// checks passed.
     #[must_use]
@@ -200,15 +207,19 @@ impl VerdictDocument {
         let mut test_runs = checks.iter().filter_map(|check| check.test_run.as_ref());
         let is_command = checks.iter().filter(|check| check.score.is_some()).count() == 1;
         let passed_tests = test_runs.next().map_or(0, |run| run.passed_count());
-        if is_command && passed_tests > 0 {
-            return format!("{} passed", pluralize(passed_tests, "test"));
-        }
-
-        match checks.len() {
+        let passed = match checks.len() {
+            _ if is_command && passed_tests > 0 => {
+                format!("{} passed", pluralize(passed_tests, "test"))
+            }
             0 => "nothing was checked".to_owned(),
             1 => "1 check passed".to_owned(),
             2 => "both checks passed".to_owned(),
             count => format!("all {count} checks passed"),
+        };
+
+        match Self::count_skipped_tests(checks) {
+            0 => passed,
+            count => format!("{passed}, {} skipped", pluralize(count, "test")),
         }
     }
 }

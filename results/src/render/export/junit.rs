@@ -184,7 +184,13 @@ fn test_cases(check: &CheckResult, run: &VerdictDocument) -> Vec<TestCase> {
             }
             (TestStatus::Failed, None) => status(verdict, "The test failed.", "wrong-exit", ""),
             (TestStatus::Passed | TestStatus::Flaky, None) => TestCaseStatus::success(),
-            (TestStatus::Skipped | TestStatus::Running, None) => TestCaseStatus::skipped(),
+            (TestStatus::Skipped | TestStatus::Running, None) => {
+                let mut skipped = TestCaseStatus::skipped();
+                if let Some(reason) = &test.error {
+                    skipped.set_message(&*escape_control(reason));
+                }
+                skipped
+            }
         };
 
         let mut case = TestCase::new(escape_control(&name), status);

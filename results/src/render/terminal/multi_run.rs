@@ -1,12 +1,12 @@
 //! Renders the tests that failed in the runs of a test command.
 
 use checker::Verdict;
-use checker::formatting::truncate;
+use checker::formatting::{pluralize, truncate};
 
 use super::grid::Grid;
 use super::style::Style;
 use super::text::{footer_line, join_sections, verdict_paragraph};
-use crate::document::{FailingTest, MultiRunDocument};
+use crate::document::{FailingTest, MultiRunDocument, VerdictDocument};
 
 const MAX_DETAIL_CHARS: usize = 120;
 
@@ -78,6 +78,11 @@ fn count_runs(document: &MultiRunDocument) -> String {
         if count > 0 {
             text += &format!(", {count} {label}");
         }
+    }
+    let runs = document.runs.iter();
+    let skip_counts = runs.map(|run| VerdictDocument::count_skipped_tests(&run.checks));
+    if let Some(count @ 1..) = skip_counts.max() {
+        text += &format!(", with {} skipped", pluralize(count, "test"));
     }
     text + "."
 }

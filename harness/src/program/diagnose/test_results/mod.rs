@@ -201,6 +201,11 @@ impl Patterns {
                 .and_then(|place| to_text(&base_name(place).replace("\", line ", ":"))),
             error: self.find_cause(&self.error, section).and_then(to_text),
         };
+        // Go logs the reason in the earlier section about the start of the test.
+        if test.status == TestStatus::Skipped {
+            let reason = header.name("reason");
+            test.error = reason.and_then(|text| to_text(text.as_str()));
+        }
         // Since Python 3.11, unittest repeats the name after the class.
         if let Some(full_name) = test
             .unit
@@ -257,6 +262,8 @@ fn combine(sections: Vec<TestResult>) -> Vec<TestResult> {
     for test in &mut tests {
         if test.status != TestStatus::Failed {
             test.location = None;
+        }
+        if !matches!(test.status, TestStatus::Failed | TestStatus::Skipped) {
             test.error = None;
         }
     }

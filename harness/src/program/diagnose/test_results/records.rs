@@ -86,6 +86,7 @@ impl TestRecords {
         let needs_count = self.pass_count == 0 || self.test_count > MAX_RECORDS;
         self.has_runner.then_some(RunnerSummary {
             passed: needs_count.then_some(self.pass_count),
+            skipped: None,
             has_failures: self.has_failures,
             has_anonymous_skips: false,
             is_cut_short: self.is_in_test || !self.runners.is_empty(),

@@ -12,6 +12,8 @@ pub(super) struct Runner {
     pub(super) summaries: &'static [&'static str],
     /// The lines that show a passed test. They count only together with one of `summaries`.
     pub(super) passed_tests: &'static [&'static str],
+    /// The summaries that count skipped tests, in the group `skipped`.
+    pub(super) skips: &'static [&'static str],
     /// The summaries that count a failure.
     pub(super) failures: &'static [&'static str],
     /// The summaries that count a skip, if the code under test can cause one with an exception.
@@ -40,8 +42,8 @@ pub(super) struct Span {
 pub(super) struct Format {
     /// One of these occurs in the output. Searching for them saves compiling the patterns.
     pub(super) markers: &'static [&'static str],
-    /// A line about one test, with the groups `name`, `unit` and `status`. The default is a
-    /// failure.
+    /// A line about one test, with the groups `name`, `unit` and `status`, and the `reason` for a
+    /// skip. The default is a failure.
     pub(super) header: &'static str,
     /// The file of the test, in the group `unit`, if only its section names it.
     pub(super) file: Option<&'static str>,
@@ -56,6 +58,7 @@ pub(super) struct Format {
 const NONE: Runner = Runner {
     summaries: &[],
     passed_tests: &[],
+    skips: &[],
     failures: &[],
     anonymous_skips: &[],
     superseded_by: &[],
@@ -120,6 +123,11 @@ pub(super) const RUNNERS: &[Runner] = &[
             r" +Summary \[.*\] \d+ tests? run: (?<total>\d+) passed.*",
             r"ok \| (?<total>\d+) passed.* \| 0 failed.*",
         ],
+        skips: &[
+            r"test result: .*; (?<skipped>\d+) ignored;.*",
+            r" +Summary \[.*\] .*, (?<skipped>\d+) skipped",
+            r"ok \| .* \| (?<skipped>\d+) ignored.*",
+        ],
         failures: &[
             r"test result: FAILED\. \d+ passed; \d+ failed(?:;.*)?",
             r" +Summary \[.*\] .* run: \d+ passed.*, \d+ failed.*",
@@ -134,7 +142,10 @@ pub(super) const RUNNERS: &[Runner] = &[
         unit_boundary: Some(r"(?:=== TARGET|^ +Running(?: unittests)?) (?<next>[^ \n]*)"),
         formats: &[Format {
             markers: &["test result: ", "running "],
-            header: r"^(?:test|----) (?<name>[^ \n]+) (?:\.\.\. (?<status>[A-Za-z]*)|stdout ----)",
+            header: concat!(
+                r"^(?:test|----) (?<name>[^ \n]+) ",
+                r"(?:\.\.\. (?<status>[A-Za-z]*)(?:, (?<reason>.+))?|stdout ----)"
+            ),
             file: None,
             location: r"panicked at (?<at>[^:\n]+:\d+)",
             error: r"panicked at .*\n(?<error>.+)",
@@ -160,7 +171,7 @@ pub(super) const RUNNERS: &[Runner] = &[
             markers: &["ok 1"],
             header: concat!(
                 r"^ *(?<status>ok|not ok) \d+ (- )?(?<name>.+?)",
-                r"(?: # time=.*|(?<skip> # (?i:skip|todo).*))?$"
+                r"(?: # time=.*|(?<skip> # (?i:skip|todo)[^ \n]*(?<reason>.*)))?$"
             ),
             file: Some(r"^ +location: '(?:.*/)?(?<unit>[^:\n]+):"),
             location: r"(?<at>[^ (\n]+:\d+):\d+\)?$",
@@ -182,6 +193,7 @@ pub(super) const RUNNERS: &[Runner] = &[
             r"s*[.xX][.sxX]* +\[ *\d+%\]",
             r"[= ]*.*\d+ xfailed.* in [0-9.]+s.*",
         ],
+        skips: &[r"[= ]*(?:\d+ [a-z]+, )*(?<skipped>\d+) skipped.* in \d+\.\d+s.*"],
         failures: &[r"[= ]*(?:\d+ [a-z]+, )*\d+ (?:failed|errors?)[, 0-9a-z]* in \d+\.\d+s.*"],
         anonymous_skips: &[r"[= ]*\d+ passed, \d+ skipped.* in \d+\.\d+s.*"],
         span: Some(Span {
@@ -218,6 +230,7 @@ pub(super) const RUNNERS: &[Runner] = &[
             r"[^ \n]+ \([^ \n]+\)(?:\n.*)? \.\.\. ok",
             r"[.s]*(?:\.s|s\.)[.s]*",
         ],
+        skips: &[r"(?:OK|FAILED) \(.*skipped=(?<skipped>\d+).*"],
         failures: &[r"Ran \d+ tests? in \d+\.\d+s\n+FAILED \(.*"],
         anonymous_skips: &[r"Ran \d+ tests? in \d+\.\d+s\n+OK \(skipped=.*"],
         formats: &[Format {
@@ -237,6 +250,10 @@ pub(super) const RUNNERS: &[Runner] = &[
             r"No tests found(?:, exiting with code 0| related to .*)?",
             r"[#ℹ] pass +(?<total>\d+)",
         ],
+        skips: &[
+            r"Tests: +(?:\d+ failed, )?(?<skipped>\d+) skipped, .*",
+            r"[#ℹ] skipped +(?<skipped>\d+)",
+        ],
         failures: &[r"Tests: +\d+ failed, .*", r"[#ℹ] fail +[1-9]\d*"],
         unit_boundary: Some(r"^ ?(?:PASS|FAIL) +(?:\./)?(?<next>[^ \n]+\.[cm]?[jt]sx?)\b"),
         formats: &[
@@ -245,12 +262,15 @@ pub(super) const RUNNERS: &[Runner] = &[
             Format {
                 markers: &["\ntest at "],
                 header: r"(?x)^(?:test\ at\ (?<unit>[^:\n]+):.*\n✖|\ *(?<status>[✔﹣]))
-                    \ (?<name>.*?)\ \([0-9.]+ms\)(?<skip>\ \#.*)?$",
+                    \ (?<name>.*?)\ \([0-9.]+ms\)(?<skip>\ \#\ ?(?:SKIP|TODO)?(?<reason>.*))?$",
                 ..JEST
             },
             Format {
                 markers: &["ℹ tests "],
-                header: r"^ *(?<status>[✔✖﹣]) (?<name>.*?) \([0-9.]+ms\)(?<skip> #.*)?$",
+                header: concat!(
+                    r"^ *(?<status>[✔✖﹣]) (?<name>.*?) \([0-9.]+ms\)",
+                    r"(?<skip> # ?(?:SKIP|TODO)?(?<reason>.*))?$"
+                ),
                 ..JEST
             },
         ],
@@ -262,6 +282,7 @@ pub(super) const RUNNERS: &[Runner] = &[
             r" +Tests +(?:(?<total>\d+) passed|\d+ skipped|\d+ todo)(?: \| \d+ [a-z ]+)* \(\d+\)",
             r"No test files found, exiting with code 0",
         ],
+        skips: &[r" +Tests +(?:.* \| )?(?<skipped>\d+) skipped.* \(\d+\)"],
         failures: &[r" +Tests +\d+ failed(?: \| \d+ [a-z ]+)* \(\d+\)"],
         ..NONE
     },
@@ -272,6 +293,7 @@ pub(super) const RUNNERS: &[Runner] = &[
             r"  (?<total>\d+) tests? passed",
             r"  \d+ (?:tests? )?skipped",
         ],
+        skips: &[r"  (?<skipped>\d+) (?:pending|(?:tests? )?skipped)"],
         failures: &[r"  \d+ failing", r"  \d+ tests? failed"],
         formats: &[Format {
             markers: &[" failing\n"],
@@ -297,12 +319,14 @@ pub(super) const RUNNERS: &[Runner] = &[
             r"(?:\[[A-Z]+\] )?Tests run: (?<total>\d+), Failures: .*, Skipped: (?<skipped>\d+).*",
             r"\[INFO\] (?:No tests to run|Tests are skipped)\.",
         ],
+        skips: &[r"(?:\[[A-Z]+\] )?Tests run: .*, Skipped: (?<skipped>\d+)"],
         failures: &[r"(?:\[[A-Z]+\] )?Tests run: .*(?:Failures|Errors): [1-9].*, Skipped: \d+"],
         ..NONE
     },
     // RSpec
     Runner {
         summaries: &[r"(?<total>\d+) examples?, 0 failures(?:, (?<skipped>\d+) pending)?"],
+        skips: &[r"\d+ examples?, \d+ failures?, (?<skipped>\d+) pending"],
         failures: &[r"\d+ examples?, [1-9]\d* failures?(?:, \d+ pending)?"],
         anonymous_skips: &[r"\d+ examples?, 0 failures, \d+ pending"],
         ..NONE
@@ -310,6 +334,7 @@ pub(super) const RUNNERS: &[Runner] = &[
     // Minitest
     Runner {
         summaries: &[r"(?<total>\d+) runs, \d+ assertions, .*, (?<skipped>\d+) skips"],
+        skips: &[r"\d+ runs, \d+ assertions, .*, (?<skipped>\d+) skips"],
         failures: &[r"\d+ runs, \d+ assertions,.* [1-9]\d* (?:failures|errors), .*"],
         anonymous_skips: &[r"\d+ runs, \d+ assertions, .*, [1-9]\d* skips"],
         span: Some(Span {
@@ -330,6 +355,7 @@ pub(super) const RUNNERS: &[Runner] = &[
     // test-unit
     Runner {
         summaries: &[r"(?<total>\d+) tests, \d+ assertions, .*, (?<skipped>\d+) omissions, .*"],
+        skips: &[r"\d+ tests, \d+ assertions, .*, (?<skipped>\d+) omissions, .*"],
         failures: &[r"\d+ tests, \d+ assertions,.* [1-9]\d* (?:failures|errors), .*"],
         anonymous_skips: &[r"\d+ tests, \d+ assertions, .* [1-9]\d* (?:pendings|omissions), .*"],
         span: Some(Span {

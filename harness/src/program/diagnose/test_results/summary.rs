@@ -21,6 +21,7 @@ pub(super) fn merge(first: RunnerSummary, second: RunnerSummary) -> RunnerSummar
         passed: match (first.passed, second.passed) {
             (Some(0), passed) | (None, passed @ Some(1..)) | (passed, _) => passed,
         },
+        skipped: first.skipped.max(second.skipped),
         has_failures: first.has_failures || second.has_failures,
         has_anonymous_skips: first.has_anonymous_skips || second.has_anonymous_skips,
         is_cut_short: first.is_cut_short || second.is_cut_short,
@@ -47,6 +48,7 @@ impl Runner {
         let is_uncounted = count == 0 && has_any(self.passed_tests);
         Some(RunnerSummary {
             passed: (!is_uncounted).then_some(count),
+            skipped: self.count_skipped_tests(output),
             has_failures,
             has_anonymous_skips: has_any(self.anonymous_skips),
             is_cut_short: ending.is_missing,
@@ -73,6 +75,17 @@ impl Runner {
             }
         }
         passed
+    }
+
+    fn count_skipped_tests(&self, output: &str) -> Option<u64> {
+        let mut skipped = None;
+        for pattern in self.skips {
+            for captures in whole_lines(pattern).captures_iter(output) {
+                let count = captures["skipped"].parse().unwrap_or(u64::MAX);
+                skipped = Some(count.saturating_add(skipped.unwrap_or(0)));
+            }
+        }
+        skipped.filter(|count| *count > 0)
     }
 
     fn read_endings(&self, output: &str) -> Ending {
@@ -196,6 +209,33 @@ mod tests {
             let passed = |output: String| summarize(&output).expect(none).passed;
             assert_eq!(passed(format!("{none}\n{LOOKALIKES}")), Some(0), "{none}");
             assert_ne!(passed(format!("{none}\n{some}")), Some(0), "{some}");
+        }
+    }
+
+    #[test]
+    fn counts_skipped_tests() {
+        for output in [
+            "test result: ok. 1 passed; 0 failed; 2 ignored; 0 measured",
+            "     Summary [0.1s] 1 test run: 1 passed, 2 skipped",
+            "ok | 1 passed | 0 failed | 2 ignored (5ms)",
+            "=== 1 passed, 2 skipped, 1 warning in 0.01s ===",
+            "Ran 3 tests in 0.0s\n\nOK (skipped=2)",
+            "Tests:       2 skipped, 1 passed, 3 total",
+            "# pass 1\n# skipped 2",
+            "      Tests  1 passed | 2 skipped (3)",
+            "  1 passing (1ms)\n  2 pending",
+            "  1 test passed\n  2 tests skipped",
+            "Tests run: 3, Failures: 0, Errors: 0, Skipped: 2, Time elapsed: 0.1 s\n\
+             Tests run: 3, Failures: 0, Errors: 0, Skipped: 2",
+            "3 examples, 0 failures, 2 pending",
+            "3 runs, 1 assertions, 0 failures, 0 errors, 2 skips",
+            "3 tests, 1 assertions, 0 failures, 0 errors, 0 pendings, 2 omissions, 0 notes",
+        ] {
+            assert_eq!(
+                summarize(output).expect(output).skipped,
+                Some(2),
+                "{output}"
+            );
         }
     }
 

@@ -31,8 +31,15 @@ def finish_runner():
     report("finished")
 
 
-def report_skip(name):
-    report("skipped", name, skip_origins.pop(0) if skip_origins else "")
+def report_skip(name, reason):
+    origin = skip_origins.pop(0) if skip_origins else ""
+    report("skipped", name, origin, str(reason).strip().partition("\n")[0])
+
+
+def report_pytest_skip(result):
+    # The description of a skip is its file, its line and its reason.
+    reason = result.longrepr[2] if isinstance(result.longrepr, tuple) else ""
+    report_skip(result.nodeid, reason.replace("Skipped: ", "", 1))
 
 
 def report_failure(name, error, traceback):
@@ -132,7 +139,7 @@ UNITTEST_LISTENERS = {
     "stopTest": lambda name: None,
     "addSuccess": lambda name: report("passed", name),
     "addExpectedFailure": lambda name, info: report("passed", name),
-    "addSkip": lambda name, reason: report_skip(name),
+    "addSkip": report_skip,
     "addUnexpectedSuccess": lambda name: report("failed", name, message="unexpected success"),
     "addFailure": on_unittest_error,
     "addError": on_unittest_error,
@@ -145,7 +152,7 @@ class PytestPlugin:
 
     def pytest_collectreport(self, report):
         if report.skipped:
-            report_skip(report.nodeid)
+            report_pytest_skip(report)
 
     def pytest_runtest_logstart(self, nodeid):
         running.append(None)
@@ -180,7 +187,7 @@ def on_pytest_report(result):
     if result.skipped and hasattr(result, "wasxfail") and not skip_origins:
         report("passed", result.nodeid)
     elif result.skipped:
-        report_skip(result.nodeid)
+        report_pytest_skip(result)
     elif result.when == "call" or not result.passed:
         report(result.outcome, result.nodeid)
 

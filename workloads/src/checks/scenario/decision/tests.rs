@@ -19,6 +19,7 @@ const PACKAGE: &str = r#"{"scripts": {
 
 fn summary(kind: &str) -> Option<RunnerSummary> {
     (kind != "none").then_some(RunnerSummary {
+        skipped: None,
         passed: (kind == "empty").then_some(0),
         has_failures: kind == "failures",
         has_anonymous_skips: kind == "skips",
