@@ -48,7 +48,7 @@ fn only_the_teachers_missing_library_excuses_a_submission() {
     env.write("class/correct/clock.py", "");
     env.write("class/misnamed/Clock.py", "");
 
-    let class = assert_scores(&env, &[None, Some(0)]);
+    let class = assert_scores(&env, &[None, None]);
     assert!(class.contains("tests import `oracle`"), "{class}");
 
     env.write("requirements.txt", "oracle==1.0");
@@ -74,6 +74,24 @@ fn libraries_of_node_and_ruby_have_a_control() {
         env.write(&format!("class/correct/clock.{extension}"), "");
         env.write(&format!("class/misnamed/lock.{extension}"), "");
 
-        assert_scores(&env, &[None, Some(0)]);
+        assert_scores(&env, &[None, None]);
+    }
+}
+
+#[test]
+fn module_of_unknown_origin_leaves_the_item_undecided() {
+    let env = require!(TestEnv::new()).with_path_dir("tools/bin");
+    env.assert_succeeds("python3 -m venv --without-pip tools");
+    let test = "import subprocess, yaml\nsubprocess.run('./server', check=True)";
+    env.write("test_server.py", test);
+    env.write("class/amy/server", "#!/bin/sh\n");
+    env.write("requirements.txt", "PyYAML");
+
+    for files in ["'test_server.py'", "'test_server.py', 'requirements.txt'"] {
+        let keys = format!("command = ['python3', 'test_server.py']\nfiles = [{files}]");
+        write_suite(&env, &keys);
+
+        let class = assert_scores(&env, &[None]);
+        assert!(class.contains("tests import `yaml`"), "{class}");
     }
 }

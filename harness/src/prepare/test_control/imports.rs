@@ -91,13 +91,16 @@ impl Loader {
         imports
     }
 
-    /// Returns whether the text of a manifest declares the library that has `module`.
-    pub(super) fn declares(&self, manifest: &str, module: &str) -> bool {
-        let normalize = |name: &str| name.to_lowercase().replace('-', "_") + "/";
-        (self.declaration)()
-            .captures_iter(manifest)
-            .any(|library| normalize(module).starts_with(&normalize(&library[1])))
+    /// Returns the normalized name of each library that the text of a manifest declares.
+    pub(super) fn libraries(&self, manifest: &str) -> Vec<String> {
+        let names = captured_names((self.declaration)(), manifest);
+        names.iter().map(|name| normalize(name)).collect()
     }
+}
+
+/// Returns the form in which the name of a library usually equals that of its module.
+pub(super) fn normalize(name: &str) -> String {
+    name.to_lowercase().replace('-', "_")
 }
 
 /// Removes the leading dots and the extension of a relative import.

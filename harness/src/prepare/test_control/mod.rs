@@ -6,7 +6,7 @@
 //!
 //! - `runners`: the programs that the command starts.
 //! - `imports`: the modules that the teacher's files import.
-//! - `modules`: decides whether a missing module is a library or the student's work.
+//! - `modules`: the modules that must be there, and the libraries that the teacher declares.
 
 mod imports;
 mod modules;
@@ -27,7 +27,7 @@ use super::language::Language;
 use super::{PrepareError, PrepareErrorKind};
 use crate::program::{Grant, Program, Settings};
 use imports::{LOADERS, Loader};
-use modules::{MissingLibrary, TestFiles};
+use modules::{TestFiles, belongs_to, is_module};
 use runners::Runner;
 
 /// The teacher's side of an item with a `command`.
@@ -123,11 +123,32 @@ impl TestControl {
                 continue;
             };
 
-            let missing = self
-                .find_missing(tests, loader, interpreter, names, settings)
+            let mut missing = self
+                .find_missing(tests, loader, &interpreter, names, settings)
                 .await?;
-            if let Some(library) = files.find_missing_library(&missing, &entries) {
-                return Err(describe_library(&library, loader));
+            missing.retain(|name| !entries.iter().any(|entry| is_module(entry, name)));
+            if missing.is_empty() {
+                continue;
+            }
+
+            let Some(libraries) = files.declared_libraries() else {
+                return Err(describe_doubt(&missing[0], loader));
+            };
+            let is_declared =
+                |name: &&String| libraries.iter().any(|library| belongs_to(name, library));
+            if let Some(name) = missing.iter().find(is_declared) {
+                return Err(describe_library(name, loader));
+            }
+
+            // Except in npm, a library may have another name than its module, as PyYAML does.
+            if loader.language == Language::JavaScript {
+                continue;
+            }
+            let unconfirmed = self
+                .find_missing(tests, loader, &interpreter, libraries, settings)
+                .await?;
+            if !unconfirmed.is_empty() {
+                return Err(describe_doubt(&missing[0], loader));
             }
         }
         Ok(())
@@ -165,7 +186,7 @@ impl TestControl {
         &mut self,
         tests: &CourseTests<'_>,
         loader: &Loader,
-        interpreter: String,
+        interpreter: &str,
         mut names: Vec<String>,
         settings: &Settings,
     ) -> Result<Vec<String>, PrepareError> {
@@ -173,7 +194,7 @@ impl TestControl {
             return Ok(names);
         }
 
-        let start = [interpreter.as_str(), loader.script_flag, loader.script].map(String::from);
+        let start = [interpreter, loader.script_flag, loader.script].map(String::from);
         let program = tests.program(&[&start[..], &names].concat(), settings);
         let output = self.run_once(program, settings).await.map_err(|cause| {
             machine_error(format!(
@@ -201,18 +222,20 @@ impl TestControl {
     }
 }
 
-fn describe_library(library: &MissingLibrary, loader: &Loader) -> PrepareError {
-    let MissingLibrary { name, is_declared } = library;
-    let cause =
-        format!("the suite's tests import `{name}`, which cannot be loaded on this machine");
-    if *is_declared {
-        let manifest = loader.manifest;
-        return machine_error(format!("{cause}. Install the libraries of its {manifest}"));
-    }
+fn describe_library(name: &str, loader: &Loader) -> PrepareError {
+    machine_error(format!(
+        "the suite's tests import `{name}`, which cannot be loaded on this machine. Install the \
+         libraries of its {}",
+        loader.manifest
+    ))
+}
 
+fn describe_doubt(name: &str, loader: &Loader) -> PrepareError {
     let message = format!(
-        "{cause}, and is not in the submission. If it is a library, install it. If the student had \
-         to write it, the item earns no points"
+        "the suite's tests import `{name}`, which cannot be loaded on this machine, and is not in \
+         the submission. If it is a library, install it. If the student had to write it, the item \
+         earns no points. A {} among the item's `files` can settle that",
+        loader.manifest
     );
     PrepareError::new(PrepareErrorKind::MachineOrProgram, message)
 }

@@ -11,21 +11,6 @@ fn given(files: &[(&str, &str)]) -> BTreeMap<PathBuf, String> {
     files.iter().map(to_entry).collect()
 }
 
-/// Returns the Python module that is taken for a library, on a machine that has no modules at all.
-fn blamed_module(files: &[(&str, &str)], submission: &str) -> Option<MissingLibrary> {
-    let files = given(files);
-    let tests = TestFiles::new(&LOADERS[0], &[], &files);
-    let entries = Vec::from_iter(submission.split(' ').map(PathBuf::from));
-    tests.find_missing_library(&tests.required_modules(), &entries)
-}
-
-fn suspected(name: &str) -> MissingLibrary {
-    MissingLibrary {
-        name: name.to_owned(),
-        is_declared: false,
-    }
-}
-
 #[test]
 fn only_unconditional_imports_of_other_modules_are_required() {
     let python = "import a.x as y, b  # comment
@@ -66,46 +51,6 @@ require(\"b\")\nrequire 'c'\nrequire 'd'";
 }
 
 #[test]
-fn module_is_the_students_if_the_submission_has_nothing_that_its_test_names() {
-    let files = [
-        ("tests/helper.py", ""),
-        ("tests/test_clock.py", "import clock, helper"),
-        ("tests/test_store.py", "import store"),
-    ];
-
-    for submission in ["clock.py store.py", "clock.py", "src/store.py", "Clock.py"] {
-        assert_eq!(blamed_module(&files, submission), None, "{submission}");
-    }
-}
-
-#[test]
-fn further_missing_module_may_be_a_library() {
-    let layouts: [&[(&str, &str)]; 5] = [
-        &[("test_a.py", "import clock, numpy")],
-        &[("check.py", "import numpy\nrun('./clock.py')")],
-        &[
-            ("test_a.py", "import clock"),
-            ("conftest.py", "import numpy"),
-        ],
-        &[
-            ("test_a.py", "import numpy"),
-            ("conftest.py", "import clock"),
-        ],
-        &[
-            ("test_a.py", "import numpy, test_util"),
-            ("test_util.py", "import clock"),
-        ],
-    ];
-
-    for files in layouts {
-        let blamed = blamed_module(files, "clock.py");
-        assert_eq!(blamed, Some(suspected("numpy")), "{files:?}");
-        assert_eq!(blamed_module(files, "lock.py"), None, "{files:?}");
-        assert_eq!(blamed_module(files, "clock.py lib/numpy"), None);
-    }
-}
-
-#[test]
 fn manifests_declare_libraries() {
     let manifests = [
         "# clock\nMy-Lib>=1.0",
@@ -114,9 +59,10 @@ fn manifests_declare_libraries() {
     ];
 
     for (loader, manifest) in LOADERS.iter().zip(manifests) {
-        assert!(loader.declares(manifest, "my_lib"), "{manifest}");
-        assert!(!loader.declares(manifest, "my_library"), "{manifest}");
-        assert!(!loader.declares(manifest, "clock"), "{manifest}");
+        let libraries = loader.libraries(manifest);
+        let declares = |module| libraries.iter().any(|library| belongs_to(module, library));
+        assert!(declares("my_lib") && declares("my_lib/part"), "{manifest}");
+        assert!(!declares("my_library") && !declares("clock"), "{manifest}");
     }
 }
 
