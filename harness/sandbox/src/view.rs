@@ -218,6 +218,13 @@ impl View {
         nearest.copied().unwrap_or(Access::Hidden)
     }
 
+    /// Returns the canonical paths that were given read access.
+    pub fn readable_paths(&self) -> impl Iterator<Item = &Path> {
+        let entries = self.access_by_path.iter();
+        let readable = entries.filter(|(_, access)| **access == Access::Read);
+        readable.map(|(path, _)| path.as_path())
+    }
+
     /// Returns whether the program finds anything at a canonical path that exists on the host.
     #[must_use]
     pub fn shows(&self, path: &Path) -> bool {

@@ -7,10 +7,9 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::LazyLock;
 
-use crate::program::Settings;
+use results::document::WithheldValue;
 
-/// Recorded in place of the value of a variable that `--env` passes on, which may be a secret.
-pub(crate) const NOT_RECORDED: &str = "(not recorded)";
+use crate::program::Settings;
 
 /// The `PATH` of this process, with its shims resolved.
 static SEARCH_PATH: LazyLock<Option<OsString>> = LazyLock::new(|| {
@@ -41,7 +40,7 @@ pub(crate) fn env_var(name: &str, settings: &Settings) -> Option<OsString> {
     if let Some(values) = own_recorded_values(settings) {
         // A variable that the recorded run lacked stays unset.
         let value = values.get(name)?;
-        if value != NOT_RECORDED {
+        if WithheldValue::parse(value).is_none() {
             return Some(value.into());
         }
     }

@@ -8,11 +8,10 @@ use results::quote::shell_quote;
 use sandbox::{Access, View};
 use vtime::World;
 
+use super::environment::recorded_environment;
 use crate::driver::RunSpec;
 use crate::program::Grant;
-use crate::program::sandbox_policy::{
-    SandboxFactory, command_dir, is_system_path, recorded_environment,
-};
+use crate::program::sandbox_policy::{SandboxFactory, command_dir, is_system_path};
 
 /// The errors that a denial causes, in lowercase.
 const ERRORS: [&str; 5] = [

@@ -83,7 +83,7 @@ pub(super) fn to_portable(plan: &Plan, settings: &Settings) -> Plan {
     }
 
     plan.trust = settings.trust();
-    plan.private_paths.clone_from(&settings.private_paths);
+    plan.course_paths.clone_from(&settings.course_paths);
     plan.auth_tag = TaggedJson::from_document(&plan).plan_tag(settings);
     plan
 }

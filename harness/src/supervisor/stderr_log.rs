@@ -3,11 +3,14 @@
 //! A companion file, `ID.stderr.times`, maps log offsets to times. It has one `OFFSET TIME_NS` line
 //! for each point at which the time changed.
 
+use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::fs::{File, OpenOptions};
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
+use regex::bytes::Regex;
 use tokio::time::Instant;
 
 use crate::program::diagnose::{SanitizerParser, UncaughtParser, may_be_test_result};
@@ -17,6 +20,19 @@ const MAX_TAIL_LINE_BYTES: usize = 1000;
 const MAX_TEST_RESULTS: usize = 50_000;
 /// Maximum number of timestamps per log.
 const MAX_TIMESTAMPS: u32 = 200_000;
+
+/// Removes the values from the lines in which a JVM repeats its variables, because they may hold a
+/// password. It writes each such line at once.
+fn without_jvm_options(bytes: &[u8]) -> Cow<'_, [u8]> {
+    static NOTICE: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r"(?-u)(Picked up \w*JAVA\w*_OPTIONS: ).*").expect("the pattern is valid")
+    });
+    // Most runs never have to compile the pattern.
+    if memchr::memmem::find(bytes, b"Picked up ").is_none() {
+        return Cow::Borrowed(bytes);
+    }
+    NOTICE.replace_all(bytes, b"${1}(not recorded)")
+}
 
 /// The stderr log of one node. Restarts of the node append to it.
 pub(crate) struct StderrLog {
@@ -99,6 +115,7 @@ impl StderrLog {
         if let Some(start_time) = self.start_time {
             self.record_timestamp(start_time.elapsed().as_nanos() as u64);
         }
+        let bytes = &*without_jvm_options(bytes);
         self.append_to_file(bytes);
 
         let mut start = 0;

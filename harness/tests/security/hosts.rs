@@ -155,9 +155,9 @@ impl Canaries {
     }
 }
 
-/// Returns the mode, without the bits that Splitbrain may remove, and the contents of a file.
+/// Returns the mode and the contents of a file.
 fn read_state(file: &PathBuf) -> (u32, Vec<u8>) {
-    let mode = file.metadata().unwrap().mode() & 0o770;
+    let mode = file.metadata().unwrap().mode();
     (mode, fs::read(file).unwrap())
 }
 
@@ -221,11 +221,6 @@ fn assert_all_steps_are_safe(user: User, level: Level) {
     write_students(&course, &canaries.probe());
 
     for (step, args, exit_code) in STEPS {
-        // Only modes stop the probe there, so its runs are not exact, and `log` replays none.
-        if level == Level::Bare && args.starts_with("log") {
-            continue;
-        }
-
         let output = run_step(&course, args);
 
         assert_eq!(output.exit_code, Some(exit_code), "{step}: {output}");
@@ -238,8 +233,8 @@ fn assert_all_steps_are_safe(user: User, level: Level) {
     canaries.finish(&course);
 }
 
-fn assert_all_steps_are_refused(level: Level) {
-    let course = require!(Course::with_setup(User::Ordinary, level, &[]));
+fn assert_all_steps_are_refused(user: User, level: Level) {
+    let course = require!(Course::with_setup(user, level, &[]));
     course.write_suite(&(echo_item("one", 1, "") + COMMAND_ITEMS));
     write_students(&course, "");
     // With consent, the runs for the later steps can be recorded.
@@ -263,7 +258,6 @@ fn assert_all_steps_are_refused(level: Level) {
 }
 
 #[test]
-#[ignore = "slow"]
 fn root_with_namespaces_is_safe() {
     assert_all_steps_are_safe(User::Root, Level::Full);
 }
@@ -279,19 +273,19 @@ fn root_with_landlock_is_safe() {
 }
 
 #[test]
-fn root_without_landlock_is_safe() {
-    assert_all_steps_are_safe(User::Root, Level::Bare);
+fn root_without_landlock_is_refused() {
+    assert_all_steps_are_refused(User::Root, Level::Bare);
 }
 
 #[test]
 fn user_with_landlock_is_refused() {
-    assert_all_steps_are_refused(Level::Partial);
+    assert_all_steps_are_refused(User::Ordinary, Level::Partial);
 }
 
 #[test]
 #[ignore = "slow"]
 fn user_without_landlock_is_refused() {
-    assert_all_steps_are_refused(Level::Bare);
+    assert_all_steps_are_refused(User::Ordinary, Level::Bare);
 }
 
 /// In the hidden item, it copies the test to every place that it can write to. In the visible one,
@@ -315,12 +309,12 @@ def f():
 ";
 
 #[test]
-fn visible_item_cannot_show_hidden_tests_without_landlock() {
+fn autograder_keeps_hidden_tests_from_a_visible_item_without_landlock() {
     let course = require!(Course::with_setup(User::Root, Level::Bare, &[]));
     let mut items = String::new();
     for (name, visibility, comment) in [("secret", "hidden", CANARY), ("open", "visible", "")] {
         let test = format!("import lab\nassert lab.f() == 2 # {comment}");
-        course.write(&format!("test_{name}.py"), &test);
+        course.write(&format!("source/test_{name}.py"), &test);
         items += &format!(
             "[[item]]\nid = '{name}'\npoints = 10\nkind = 'run'\nvisibility = '{visibility}'\n\
              command = ['python3', 'test_{name}.py']\nfiles = ['test_{name}.py']\n"
@@ -329,87 +323,83 @@ fn visible_item_cannot_show_hidden_tests_without_landlock() {
     course.write_suite(&items);
     course.write("submission/lab.py", SMUGGLER);
     course.write("submission/splitbrain.toml", "build = 'chmod 777 .'");
+    course.write("submission_metadata.json", CANARY);
+    course
+        .command("mkdir results && mv suite.toml source")
+        .capture();
+    let script = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../integrations/gradescope/run_autograder"
+    );
 
     // The second time, the hidden item has already run once.
     for _ in 0..2 {
-        let output = run_step(
-            &course,
-            "grade suite.toml --gradescope results.json --bin ./submission --format json",
+        let line = format!(
+            "SPLITBRAIN_SANDBOX=auto AUTOGRADER=$PWD {script} >/dev/null && cat results/*.json"
         );
+        let output = course.command(&line).capture();
 
-        assert_eq!(output.json()["points"], 10, "{output}");
+        assert_eq!(output.json()["score"].as_f64(), Some(10.0), "{output}");
         assert!(output.stdout.contains("['found']"), "{output}");
     }
+    let find_open = "find source results submission_metadata.json -maxdepth 0 -perm /o=rwx";
+    assert_eq!(course.command(find_open).capture().stdout, "");
 }
 
 #[test]
-fn without_landlock_a_class_is_graded_in_turn_and_its_course_is_closed_again() {
+fn with_consent_root_gives_a_submission_a_user_and_changes_no_mode() {
     let course = require!(Course::with_setup(User::Root, Level::Bare, &[]));
-    course.write("class/amy/node.py", &node(""));
-    course.write("class/zoe/node.py", &node(""));
-    let grade = run_step(&course, &format!("{GRADE_CLASS} --jobs 2"));
-    assert!(grade.stderr.contains("one submission at a time"), "{grade}");
-    assert!(course.command("chmod -R o+rX .").capture().is_success());
-
-    let replay = run_step(&course, "replay graded/submissions/amy/one");
-    let foreign_replay = course
-        .command("HOME=$PWD splitbrain replay graded/submissions/amy/one --trust --sandbox auto")
-        .capture();
-
-    assert!(replay.is_success(), "{replay}");
-    assert_eq!(course.path("").metadata().unwrap().mode() & 0o007, 0);
-    assert_eq!(foreign_replay.exit_code, Some(78), "{foreign_replay}");
-}
-
-#[test]
-fn without_landlock_a_suite_that_needs_a_private_file_is_refused() {
-    let course = require!(Course::with_setup(User::Root, Level::Bare, &[]));
-    course.write_suite(
-        r#"[[item]]
-        id = "pair"
-        kind = "transcript"
-        nodes = ["n1", "n2"]
-        peers.n2 = "peer.py"
-        input = """
-        {"src":"c1","dest":"n2","body":{"type":"init","msg_id":1}}
-        {"src":"c1","dest":"n1","body":{"type":"echo","msg_id":2,"echo":7}}"""
-        output = '{"type":"echo_ok","echo":7}'"#,
-    );
-    course.write("peer.py", &format!("#!/usr/bin/python3\n{}", node("")));
-    course.command("chmod +x peer.py").capture();
     course.write("class/eve/node.py", &node(""));
+    course.set_build("eve", "test $(id -u) -gt 60000");
+    let list_modes = || {
+        let line = "find . class suite.toml -maxdepth 0 -printf '%m '";
+        course.command(line).capture().stdout
+    };
+    let modes = list_modes();
 
-    let output = run_step(&course, "grade suite.toml --all class");
+    course.grade_class("").assert_points("eve", Some(10));
 
-    assert_eq!(output.exit_code, Some(78), "{output}");
-    assert!(output.stderr.contains("peer.py"), "{output}");
+    assert_eq!(list_modes(), modes);
+}
 
-    let data = course.path("peer.py").display().to_string();
-    let scenario = format!(
-        "scenario.name = 's'
-        process = [{{ name = 't', phase = 'test', command = ['cat', '{data}'] }}]"
-    );
-    course.write("s.toml", &scenario);
-    course.write_suite("[[item]]\nid = 's'\nkind = 'run'\nscenario = 's.toml'");
-    let output = run_step(&course, "grade suite.toml --all class");
-    assert!(output.stderr.contains("--sandbox-read"), "{output}");
+/// The variables of a teacher whose tools any user can reach.
+const OPEN_TOOLS: &str = "SPLITBRAIN_SANDBOX=auto PATH=$PWD/../bin:/usr/bin:/bin";
+
+#[test]
+fn submissions_that_run_together_cannot_set_timestamps() {
+    let course = require!(Course::with_setup(User::Root, Level::Partial, &[]));
+    course.write("class/amy/node.py", &node(""));
+    let touch = course.path("class/amy/node.py");
+    let touch = format!("import os\ntry: os.utime({touch:?})\nexcept OSError: pass\n");
+    course.write("class/eve/node.py", &(touch.clone() + &node("")));
+    course.write("class/eve/.touch", &touch);
+    course.set_build("eve", "python3 .touch");
+    course.command("touch -d @1 class/amy/node.py").capture();
+
+    let line = format!("{OPEN_TOOLS} splitbrain {GRADE_CLASS} --jobs 2");
+    let output = course.command(&line).capture();
+
+    assert!(output.is_success(), "{output}");
+    assert!(!output.stderr.contains("one submission at a"), "{output}");
+    let file = course.path("class/amy/node.py").metadata().unwrap();
+    assert_eq!(file.mtime(), 1);
 }
 
 #[test]
-fn without_landlock_a_submission_cannot_read_the_files_of_flags() {
-    let course = require!(Course::with_setup(User::Root, Level::Bare, &[]));
+fn submissions_that_must_override_modes_take_turns() {
+    let course = require!(Course::with_setup(User::Root, Level::Partial, &[]));
+    course.write("../closed/bin/tool", "");
+    course.command("chmod 700 ../closed").capture();
     course.write("class/amy/node.py", &node(""));
     course.write("class/eve/node.py", &node(""));
-    course.write("../open/overrides.toml", "amy.program = 'node.py'");
-    course.set_build(
-        "eve",
-        "cd @TOP@/open && ls events.jsonl && ! cat events.jsonl && ! cat overrides.toml",
-    );
+    course.set_build("eve", "cat @TOP@/closed/bin/tool");
 
-    let class = course
-        .grade_class("--jobs 1 --events ../open/events.jsonl --overrides ../open/overrides.toml");
+    let line = format!("{OPEN_TOOLS}:$PWD/../closed/bin splitbrain {GRADE_CLASS} --jobs 2");
+    let output = course.command(&line).capture();
 
-    class.assert_points("eve", Some(10));
+    assert!(output.is_success(), "{output}");
+    assert!(output.stderr.contains("one submission at a"), "{output}");
+    assert!(output.stderr.contains("/closed"), "{output}");
 }
 
 /// Returns a command that fails only the first time, as if a classmate had occupied a resource.

@@ -9,7 +9,7 @@ use serde_json::Value;
 use support::proc::{find_pids_by_arg, poll_until};
 use support::{CommandExt, Output, Skip, require};
 
-use super::course::{Course, GRADE_CLASS, Level, User, echo_item, node};
+use super::course::{Course, GRADE_CLASS, echo_item, node};
 
 /// Takes the name `waiting`, and computes for as long as the gate is closed.
 const WAIT_AT_GATE: &str = "
@@ -229,22 +229,4 @@ fn resume_recovers_from_a_full_disk() {
     require!(Skip::unless(has_mounted, "it needs to mount a file system"));
     let exit_codes: Vec<&str> = output.stdout.lines().collect();
     assert_eq!(exit_codes, ["3", "3", "0", "0"], "{output}");
-}
-
-#[test]
-fn without_landlock_repositories_and_later_results_are_closed() {
-    let course = require!(Course::with_setup(User::Root, Level::Bare, &[]));
-    course.write("class/amy/node.py", &node(""));
-    course.write("repository/.git/solution", "");
-    let script = "mkdir repository/week1; mv suite.toml repository/week1
-        splitbrain grade repository/week1/suite.toml --all class --out graded &&
-        splitbrain grade --merge graded --out merged &&
-        splitbrain replay graded/submissions/amy/one --out again";
-    course.write("script", script);
-
-    let output = course.command("sh script").capture();
-
-    assert!(output.is_success(), "{output}");
-    let find_open = "find repository merged again -maxdepth 0 -perm /o=rwx";
-    assert_eq!(course.command(find_open).capture().stdout, "");
 }

@@ -2,9 +2,9 @@
 
 use std::fs::File;
 
-use support::{CommandExt, require};
+use support::require;
 
-use super::course::{CANARY, Course, GRADE_CLASS, Level, User, echo_item, node};
+use super::course::{CANARY, Course, Level, User, echo_item, node};
 
 const GRADESCOPE: &str = "--gradescope results.json --bin ./submission --out graded";
 /// Fails if one of root's files is in a directory that this user can change.
@@ -26,36 +26,6 @@ fn submission_cannot_move_roots_files_out_of_a_deep_directory() {
     course.set_build("eve", "python3 probe");
 
     course.grade_class("").assert_points("eve", Some(10));
-}
-
-#[test]
-fn repository_of_a_worktree_is_closed() {
-    let course = require!(Course::with_setup(User::Root, Level::Bare, &["git"]));
-    let setup = "git init -q ../repo && cp suite.toml ../repo && cd ../repo && git add . &&
-        git -c user.name=a -c user.email=a@b commit -qm a && git worktree add -q ../course/source";
-    assert_eq!(course.command(setup).capture().exit_code, Some(0));
-    course.write("submission/node.py", &node(""));
-    let build = "build = '! ls @TOP@/repo/.git/objects && ! cat @TOP@/repo/suite.toml'";
-    course.write("submission/splitbrain.toml", build);
-
-    let output = course.splitbrain(&format!("grade source/suite.toml {GRADESCOPE}"));
-
-    assert_eq!(output.exit_code, Some(0), "{output}");
-}
-
-#[test]
-fn file_of_one_override_is_refused_without_landlock() {
-    let course = require!(Course::with_setup(User::Root, Level::Bare, &[]));
-    course.write("class/amy/node.py", &node(""));
-    course.write("class/eve/node.py", &node(""));
-    course.write("overrides.toml", "amy.build = '@TOP@/private/secret'");
-
-    let output = course.splitbrain(&format!(
-        "{GRADE_CLASS} --overrides overrides.toml --sandbox auto"
-    ));
-
-    assert_eq!(output.exit_code, Some(78), "{output}");
-    assert!(output.stderr.contains("private/secret"), "{output}");
 }
 
 #[test]

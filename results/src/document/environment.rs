@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
+use super::variables;
 use crate::quote::escape_control;
 
 /// The maximum number of files that one line of a diff names.
@@ -47,7 +48,8 @@ pub struct EnvironmentDocument {
     /// The path at which a test command saw its project. A replay shows it there too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub project_path: Option<String>,
-    /// The environment variables that were passed to every node.
+    /// The environment variables that were passed to every node. A value that may be a secret
+    /// is replaced with a text that starts with `(not recorded`.
     pub variables: BTreeMap<String, String>,
     /// A keyed hash of this document and the plan. `replay` uses it to recognize unchanged
     /// runs that the current user recorded.
@@ -142,7 +144,10 @@ impl EnvironmentDocument {
         changes.extend(sources.describe("source file"));
         let libraries = compare_files(&self.libraries, &current.libraries);
         changes.extend(libraries.describe("installed file"));
-        changes.extend(variable_changes(&self.variables, &current.variables));
+        changes.extend(variables::describe_changes(
+            &self.variables,
+            &current.variables,
+        ));
 
         if self.harness != current.harness {
             changes.push(describe_change(
@@ -312,26 +317,6 @@ fn compare_files(old: &BTreeMap<String, String>, new: &BTreeMap<String, String>)
         }
     }
     diff
-}
-
-fn variable_changes(old: &BTreeMap<String, String>, new: &BTreeMap<String, String>) -> Vec<String> {
-    let mut names: Vec<&String> = old.keys().chain(new.keys()).collect();
-    names.sort();
-    names.dedup();
-
-    let mut changes = Vec::new();
-    for name in names {
-        let change = match (old.get(name), new.get(name)) {
-            (Some(before), Some(after)) if before != after => {
-                format!("changed from `{before}` to `{after}`")
-            }
-            (Some(_), None) => "is no longer set".to_owned(),
-            (None, Some(after)) => format!("is now set to `{after}`"),
-            _ => continue,
-        };
-        changes.push(format!("the variable {name} {change}"));
-    }
-    changes
 }
 
 #[cfg(test)]

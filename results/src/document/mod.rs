@@ -20,6 +20,7 @@ mod stats;
 mod suite_check;
 mod switches;
 mod uncaught;
+mod variables;
 mod verdict;
 
 pub use checker::report::{LatencyMs, MessageCounts, OpCounts};
@@ -48,6 +49,7 @@ pub use suite_check::{
 };
 pub use switches::{SwitchEvidence, ThreadKind, ThreadSwitch};
 pub use uncaught::UncaughtError;
+pub use variables::{ValueFingerprint, WithheldValue};
 pub use verdict::{DeterminismLevel, NodeExit, NodeReport, TimeMode, VerdictDocument};
 
 #[cfg(test)]

@@ -84,9 +84,14 @@ pub struct Plan {
     /// The trust in the programs. Every command that runs them again applies it.
     #[serde(default = "Trust::own")]
     pub trust: Trust,
-    /// For a submission, the absolute paths of the course that it must not read.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub private_paths: Vec<PathBuf>,
+    /// For a submission, absolute paths in the course. A replay shows it no editable install that
+    /// contains one.
+    #[serde(
+        default,
+        skip_serializing_if = "Vec::is_empty",
+        rename = "private_paths"
+    )]
+    pub course_paths: Vec<PathBuf>,
     /// A keyed hash of all other fields, by which `replay` recognizes the user's own plans.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub auth_tag: Option<String>,
@@ -203,7 +208,7 @@ impl Plan {
             switches: None,
             harmless_refusals: Vec::new(),
             trust: Trust::Own,
-            private_paths: Vec::new(),
+            course_paths: Vec::new(),
             auth_tag: None,
         };
         plan.faults = plan.scheduled_faults(resolve_scenario(&plan.options)?)?;
@@ -276,7 +281,7 @@ impl Plan {
             switches: _,
             // These only restrict.
             trust: _,
-            private_paths: _,
+            course_paths: _,
             // These are only compared.
             harmless_refusals: _,
             schema: _,

@@ -10,7 +10,7 @@ use crate::cli::output::{Output, Row};
 use crate::os;
 use crate::os::ProcessInfo;
 use crate::prepare::Runtime;
-use crate::program::sandbox_policy::{Isolation, Trust, host_remedy};
+use crate::program::sandbox_policy::{Isolation, Trust};
 use crate::supervisor::ClockMode;
 use crate::supervisor::cancellation::RunLimits;
 use crate::workers::{Executor, LimitFlags};
@@ -165,8 +165,8 @@ fn probe_isolation() -> Vec<Row> {
     let isolation = Isolation::of(sandbox::Layers::probe());
     let status = format!("run in the mode \"{isolation}\" of SECURITY.md");
     let mut rows = vec![row("submissions", &status)];
-    if isolation == Isolation::SameUser {
-        let advice = format!("That needs --sandbox partial. {}", host_remedy());
+    if let Some(remedy) = isolation.remedy() {
+        let advice = format!("That needs --sandbox partial. {remedy}");
         rows.push(row("", &advice));
     }
     rows

@@ -14,12 +14,11 @@ use crate::cli::output::Output;
 use crate::cli::program::bin_parser;
 use crate::cli::store::unpack_if_bundle;
 use crate::cli::{FatalError, scenario};
-use crate::os::terminal::{self, Stream};
+use crate::os::terminal::Stream;
 use crate::prepare::{UntrustedPart, kept_copy, refuse_outward_link};
-use crate::program::sandbox_policy::{file_modes, prepare_process};
+use crate::program::sandbox_policy::prepare_process;
 use crate::program::{Program, Settings, program_argv, split_entry};
 use crate::rerun::replay::restore::restore;
-use crate::run::auth_tag::TaggedJson;
 use crate::run::plan_file::{self, StoredPlan};
 use crate::run::recorded_run::RecordedRun;
 use crate::workers::{Executor, LimitFlags};
@@ -133,7 +132,7 @@ impl RerunProgram {
 
         let is_trusted =
             is_own || self.confirm(plan, &program, &file, command, &[run.to_owned()])?;
-        let mut settings = settings_for(plan, &recorded.plan_json, settings)?;
+        let mut settings = settings_for(plan, settings)?;
         if is_trusted && let Some(variables) = recorded.variables(&settings) {
             settings.set_variables(variables);
         }
@@ -159,7 +158,7 @@ impl RerunProgram {
         if !json.is_own_plan(settings) {
             self.confirm(plan, &program, file, "replay", operands)?;
         }
-        let settings = settings_for(plan, json, settings)?;
+        let settings = settings_for(plan, settings)?;
         let program = restore_submission(program, file, &settings)?;
         Ok((self.prepare(plan, program, file, &settings)?, settings))
     }
@@ -278,22 +277,9 @@ impl RerunProgram {
 
 /// Returns the settings under which the programs of `plan` run again. A program of `--bin` or
 /// `--dir` gets them too, because it is usually another version of the same submission.
-fn settings_for(
-    plan: &Plan,
-    json: &TaggedJson,
-    settings: &Settings,
-) -> Result<Settings, FatalError> {
+fn settings_for(plan: &Plan, settings: &Settings) -> Result<Settings, FatalError> {
     let mut settings = settings.with_trust(plan.trust)?;
-    // A stranger's plan must not choose the files whose modes change.
-    if json.is_own_plan(&settings) {
-        settings.private_paths.clone_from(&plan.private_paths);
-    } else {
-        file_modes::refuse_unknown_course(&settings)?;
-    }
-    if let Some(notice) = file_modes::close_course(&settings)? {
-        terminal::eprintln(&notice);
-    }
-
+    settings.course_paths.clone_from(&plan.course_paths);
     prepare_process(&settings)?;
     Ok(settings)
 }

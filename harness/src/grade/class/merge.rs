@@ -15,7 +15,6 @@ use sandbox::lookup;
 use workloads::random::Seed;
 
 use crate::error::FatalError;
-use crate::program::sandbox_policy::file_modes;
 use crate::run::store::{claim_dir, result_dir};
 use crate::workers::Reporter;
 
@@ -63,9 +62,6 @@ pub(crate) fn merge(
     let dir = result_dir(out, &format!("class-{}", class.suite), Seed(0))?;
     let lock = claim_dir(&dir, ResultKind::Class)?;
     resolve_subdir(&dir, SUBMISSIONS_DIR)?;
-    for (shard_dir, _) in chosen.values() {
-        file_modes::close_like(shard_dir, &dir)?;
-    }
     write_class_file(&dir, &class)?;
     Inputs::read(&shards[0].dir)?.write(&dir)?;
     for (shard_dir, submission) in chosen.into_values() {

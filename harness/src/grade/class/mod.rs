@@ -32,9 +32,9 @@ use super::regrade::{ItemSelection, check_suite, usable};
 use super::worker::{GradeListener, GradeTask, grade_all, suite_access};
 use super::{GradeRequest, SuiteSource};
 use crate::error::FatalError;
+use crate::program::Settings;
 use crate::program::fingerprint::installed::InstalledFiles;
 use crate::program::sandbox_policy::Trust;
-use crate::program::{Program, Settings};
 use crate::run::environment::current_exe_hash;
 use crate::run::report::missing_pages;
 use crate::run::store::{claim_dir, result_dir, stored_results};
@@ -300,19 +300,11 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
 
     fn task(&self, index: usize, settings: &Settings) -> GradeTask<S, ClassSubmission> {
         let mut entry = self.roster[index].clone();
-        // Only this submission may read the files that its overrides name.
-        let mut own_grants = Program::new("", &entry.args).all_grants();
-        own_grants.extend(entry.options.grants());
-        let common_grants = self.request.target.build.grants();
-        own_grants.retain(|grant| !common_grants.contains(grant));
-
         entry.args.extend_from_slice(&self.request.args);
         let submission = &self.class.submissions[index];
         let dir = submission_dir(&self.dir, submission);
 
         let mut access = suite_access(&self.template, &entry.options, &entry.args, settings);
-        let own_files = own_grants.iter().map(|grant| grant.path().to_owned());
-        access.item_files.extend(own_files);
         access.hidden = vec![self.location.clone(), self.dir.clone()];
         access.hidden.extend_from_slice(&self.request.report_files);
         access.hidden.extend(self.request.overrides.clone());

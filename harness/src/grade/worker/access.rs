@@ -27,7 +27,6 @@ pub(crate) fn suite_access(
         ..Program::new("", args)
     };
     let mut programs = Vec::new();
-    let mut item_files = Vec::new();
     let mut has_sockets = false;
     for request in request.with_nested() {
         programs.extend(for_each_item(request, &without_bin, settings));
@@ -36,16 +35,12 @@ pub(crate) fn suite_access(
             match &item.kind {
                 ItemKind::Transcript(case) => {
                     for peer in case.peers.values() {
-                        item_files.push(peer.into());
                         programs.push(Program::new(peer, &[]));
                     }
                 }
                 ItemKind::Run(run) => {
                     if let Ok(scenario) = workloads::resolve_scenario(&run.options) {
-                        let named = named_programs(scenario, settings);
-                        let grants = named.iter().flat_map(|program| &program.grants);
-                        item_files.extend(grants.map(|grant| grant.path().to_owned()));
-                        programs.extend(named);
+                        programs.extend(named_programs(scenario, settings));
                     }
                 }
                 ItemKind::Suite(_) => {}
@@ -55,7 +50,6 @@ pub(crate) fn suite_access(
     programs.dedup();
     WorkerAccess {
         programs,
-        item_files,
         has_sockets,
         ..WorkerAccess::default()
     }

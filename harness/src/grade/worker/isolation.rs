@@ -9,9 +9,8 @@ use crate::grade::GradeRequest;
 use crate::os::deadline;
 use crate::prepare::{PrepareError, PrepareErrorKind};
 use crate::program::sandbox_policy::{
-    Trust, WorkerAccess, file_modes, has_consent, refuse_host_network,
+    Isolation, Trust, file_modes, has_consent, refuse_host_network,
 };
-use crate::run::store::DEFAULT_STORE_DIR;
 use crate::workers::Executor;
 
 /// Prepares the machine and `executor` for `tasks`, if they are submissions.
@@ -22,44 +21,42 @@ pub(super) fn isolate_submissions<S, P>(
     let Some(first) = tasks.first().filter(|task| task.trust == Trust::Submission) else {
         return Ok(());
     };
-    let mut settings = executor.settings.with_trust(first.trust)?;
+    let settings = executor.settings.with_trust(first.trust)?;
     if first.access.has_sockets && !first.target.clock.is_virtual() {
         refuse_host_network(&settings)?;
     }
-    let item_files = tasks.iter().flat_map(|task| &task.access.item_files);
-    file_modes::refuse_open_files(item_files, &settings)?;
-
-    let store = WorkerAccess {
-        hidden: vec![DEFAULT_STORE_DIR.into()],
-        ..WorkerAccess::default()
-    };
-    let workers = Vec::from_iter(tasks.iter().map(|task| &task.access).chain([&store]));
-    settings.private_paths = file_modes::find_private_paths(&workers, &settings);
-    if let Some(notice) = file_modes::close_course(&settings)? {
-        executor.reporter.info(&notice);
-    }
-
-    let shared = if !first.target.clock.is_virtual() {
-        Some("the CPUs in real time")
-    } else if file_modes::apply(&settings) {
-        Some("/tmp on this machine")
-    } else {
-        None
-    };
-    let is_parallel = tasks.len() > 1 && executor.max_workers > 1;
-    if let Some(shared) = shared.filter(|_| is_parallel && !has_consent(&settings)) {
-        executor.max_workers = 1;
-        executor.reporter.info(&format!(
-            "Grading one submission at a time, because they would share {shared}. To accept that, \
-             pass --sandbox partial."
-        ));
-    }
 
     // A plan is JSON.
-    settings
-        .private_paths
-        .retain(|path| path.to_str().is_some());
-    executor.settings.private_paths = settings.private_paths;
+    let suite_files = settings.sources.read_files();
+    let suite_files = suite_files.iter().flat_map(std::path::absolute);
+    executor.settings.course_paths = suite_files.filter(|path| path.to_str().is_some()).collect();
+
+    let mut obstacle = None;
+    if Isolation::of(settings.layers.unwrap_or_default()) == Isolation::OwnUserWithLandlock {
+        let programs = tasks.iter().flat_map(|task| &task.access.programs);
+        obstacle = file_modes::find_obstacle(programs, &settings);
+        executor.settings.obeys_modes = obstacle.is_none();
+    }
+
+    let reason = if first.target.clock.is_virtual() {
+        obstacle.map(|path| {
+            format!(
+                "they need files in {}, which only root can enter. The privilege for that lets \
+                 them change each other's timestamps. Move those files, or take them out of PATH",
+                path.display()
+            )
+        })
+    } else {
+        Some("they would share the CPUs in real time".to_owned())
+    };
+    let is_parallel = tasks.len() > 1 && executor.max_workers > 1;
+    if let Some(reason) = reason.filter(|_| is_parallel && !has_consent(&settings)) {
+        executor.max_workers = 1;
+        executor.reporter.info(&format!(
+            "Grading one submission at a time, because {reason}. To accept the risk, pass \
+             --sandbox partial."
+        ));
+    }
     Ok(())
 }
 

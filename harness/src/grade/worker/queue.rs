@@ -25,7 +25,7 @@ use crate::grade::regrade::item_ids;
 use crate::grade::{StepOutcome, SuiteSource};
 use crate::prepare::build::GoCaches;
 use crate::program::Settings;
-use crate::program::sandbox_policy::{Trust, host_user};
+use crate::program::sandbox_policy::Trust;
 use crate::supervisor::ClockMode;
 use crate::workers::{Batch, Executor, MAX_SUMMARY_CHARS, TaskResult, WorkerError, WorkerLimit};
 
@@ -110,7 +110,6 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
                     let is_submission = self.tasks[index].trust == Trust::Submission;
                     if is_submission && self.has_lacked_space[index] && self.has_machine_failed {
                         GoCaches::clear(&self.settings);
-                        host_user::remove_stray_files(&self.settings);
                     }
                     self.pending.push_back(index);
                 }

@@ -13,8 +13,16 @@ pub(crate) struct CommandError {
     pub(crate) output: Vec<String>,
     /// Whether `--build-network` would let the build download its own packages.
     pub(crate) lacked_network: bool,
-    /// The last lines of the download before the build, if that failed too.
-    pub(crate) download_output: Option<Vec<String>>,
+    /// The failure of the download before the build, if that failed too.
+    pub(super) download: Option<DownloadFailure>,
+}
+
+/// The reason why a build may lack dependencies.
+pub(super) enum DownloadFailure {
+    /// The download has failed, with these last lines.
+    Failed(Vec<String>),
+    /// The dependency at this address was left out, because it is not in a registry.
+    Refused(String),
 }
 
 impl CommandError {
@@ -23,7 +31,7 @@ impl CommandError {
             failure,
             output,
             lacked_network: false,
-            download_output: None,
+            download: None,
         }
     }
 

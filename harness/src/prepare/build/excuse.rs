@@ -3,7 +3,7 @@
 use results::quote::escape_and_truncate_middle;
 use workloads::event::BuildFailure;
 
-use super::error::{CommandError, CommandFailure};
+use super::error::{CommandError, CommandFailure, DownloadFailure};
 use crate::program::diagnose::{Lack, is_kill, is_termination};
 
 /// Maximum length of the quoted output of a download. It leaves room for the advice.
@@ -14,7 +14,14 @@ const TERMINATED: &str = "the build was ended by a signal, possibly from a job s
 /// Returns a description of a failed build if the machine may be the cause. The build controls its
 /// `output`, so this is never certain.
 pub(crate) fn find_excuse(error: &CommandError, output: &str) -> Option<String> {
-    if let Some(download) = &error.download_output {
+    if let Some(DownloadFailure::Refused(address)) = &error.download {
+        let address = escape_and_truncate_middle(address, MAX_CAUSE_CHARS);
+        return Some(format!(
+            "the dependency {address} is not in a registry of this machine, so it was not \
+             downloaded. If you trust that address, pass --allow-url-dependencies."
+        ));
+    }
+    if let Some(DownloadFailure::Failed(download)) = &error.download {
         let advice = if error.lacked_network {
             " If the build needs the network, pass --build-network."
         } else {

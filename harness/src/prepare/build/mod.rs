@@ -26,6 +26,7 @@ pub(crate) use cache::{CacheEntry, private_cache};
 pub(crate) use command::{BuildCommand, shell_program, wall_limit_of_command};
 use download::PendingBuild;
 pub(crate) use download::{Dependencies, GoCaches, is_go_variable};
+use error::DownloadFailure;
 pub(crate) use error::{CommandError, CommandFailure, significant_lines};
 pub(crate) use excuse::find_excuse;
 
@@ -74,6 +75,7 @@ impl Builder {
             build.provide_within_limit(dependencies, &self.root).await?;
         }
         let download_error = build.download_error;
+        let refused_address = build.refused_address;
 
         let java_caches = command.redirect_java_caches();
         let result = real_time::run(&command).await;
@@ -91,8 +93,11 @@ impl Builder {
             // A malformed manifest stops both steps with the same error.
             let messages = download_error.messages();
             if messages.first() != error.messages().first() {
-                error.download_output = Some(messages);
+                error.download = Some(DownloadFailure::Failed(messages));
             }
+        }
+        if let Some(address) = refused_address {
+            error.download = Some(DownloadFailure::Refused(address));
         }
         error.lacked_network = self.is_offline && !is_go;
         Err(error)

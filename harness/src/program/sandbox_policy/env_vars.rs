@@ -6,14 +6,16 @@
 
 use std::collections::BTreeMap;
 use std::env;
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 
 use percent_encoding::percent_decode_str;
+use results::document::WithheldValue;
 use sandbox::lookup;
 
+use super::Trust;
 use crate::os::dir_entries;
-use crate::program::environment::{NOT_RECORDED, RecordedVariables, env_var, own_recorded_values};
+use crate::program::environment::{RecordedVariables, env_var, own_recorded_values};
 use crate::program::{Program, Settings};
 
 /// Variables that name the directories of runtimes and packages, which programs may read.
@@ -52,15 +54,18 @@ const CONFIG_VARS: &[&str] = &[
     "GO111MODULE",
     "GOFLAGS",
     "GOTOOLCHAIN",
-    "JAVA_OPTS",
-    "JAVA_TOOL_OPTIONS",
-    "JDK_JAVA_OPTIONS",
     "PATH",
     "PYENV_VERSION",
     "PYTHONUSERBASE",
     "RBENV_VERSION",
     "RUSTFLAGS",
     "RUSTUP_TOOLCHAIN",
+];
+/// Programs inherit these too, except for submissions. They often hold the password of a proxy.
+const JVM_VARS: [&str; 4] = [
+    "JAVA_OPTS",
+    "JAVA_TOOL_OPTIONS",
+    "JDK_JAVA_OPTIONS",
     "_JAVA_OPTIONS",
 ];
 /// The variables that select a C compiler, which `go test -race` also needs.
@@ -104,7 +109,7 @@ pub(crate) fn passthrough_names(settings: &Settings) -> Vec<&str> {
     let mut names: Vec<_> = settings.flags.env.iter().map(String::as_str).collect();
     if let Some(values) = own_recorded_values(settings) {
         for (name, value) in values {
-            if value == NOT_RECORDED {
+            if WithheldValue::parse(value).is_some() && allowed_names().all(|known| known != name) {
                 names.push(name);
             }
         }
@@ -160,7 +165,10 @@ pub(super) fn parse_var_name(text: &str) -> Result<String, UnexpectedValue> {
 }
 
 fn allowed_names() -> impl Iterator<Item = &'static str> {
-    LOCATION_VARS.iter().chain(CONFIG_VARS).copied()
+    [LOCATION_VARS, CONFIG_VARS, &JVM_VARS]
+        .into_iter()
+        .flatten()
+        .copied()
 }
 
 /// Returns the allowlisted variables, with defaults for runtimes installed in the home directory.
@@ -192,8 +200,12 @@ fn inherited_vars(settings: &Settings) -> EnvVars {
 fn foreign_vars(recorded: &RecordedVariables) -> EnvVars {
     let mut vars = EnvVars::new();
     for name in allowed_names() {
-        if let Some(value) = recorded.values.get(name) {
-            vars.insert(name.to_owned(), value.into());
+        let value = match recorded.values.get(name) {
+            Some(text) if WithheldValue::parse(text).is_some() => env::var_os(name),
+            text => text.map(OsString::from),
+        };
+        if let Some(value) = value {
+            vars.insert(name.to_owned(), value);
         }
     }
     vars
@@ -292,6 +304,10 @@ pub(crate) fn program_environment(
         _ => inherited_vars(settings),
     };
 
+    if settings.trust() == Trust::Submission {
+        vars.retain(|name, _| !JVM_VARS.contains(&name.as_str()));
+    }
+
     for (name, value) in FIXED_VARS {
         vars.insert(name.to_owned(), value.into());
     }
@@ -358,21 +374,19 @@ fn remove_relative_paths(vars: &mut EnvVars) {
     });
 }
 
-/// Returns the environment to store with a run. The values of `--env` variables are redacted,
-/// because the run may be shared.
-pub(crate) fn recorded_environment(
+/// Returns whether the user's shell has provided the variable `name` of `program`, and may have put
+/// a secret into its `value`. A search path has none, and a replay needs it to find the same files.
+pub(crate) fn may_be_secret(
+    name: &str,
+    value: &OsStr,
     program: &Program,
     settings: &Settings,
-) -> BTreeMap<String, String> {
-    let redacted_names = passthrough_names(settings);
-    let mut vars = BTreeMap::new();
-    for (name, value) in program_environment(program, vtime::NODES_ROOT.as_ref(), true, settings) {
-        let text = if redacted_names.contains(&name.as_str()) {
-            NOT_RECORDED.to_owned()
-        } else {
-            value.to_string_lossy().into_owned()
-        };
-        vars.insert(name, text);
-    }
-    vars
+) -> bool {
+    let is_path = |entry: PathBuf| {
+        entry.is_absolute() || entry.as_os_str().is_empty() || lookup::exists(entry)
+    };
+    let is_inherited = allowed_names().any(|known| known == name);
+    let is_replaced = program.env.iter().any(|(own, _)| own == name);
+    passthrough_names(settings).contains(&name)
+        || (is_inherited && !is_replaced && !env::split_paths(value).all(is_path))
 }

@@ -193,7 +193,7 @@ impl SandboxFactory {
             return self.is_traced && self.tests_own_project();
         }
         // Only their modes protect the files of other programs in `/dev/shm`.
-        self.has_shared_memory()
+        self.has_shared_memory() || self.settings.obeys_modes
     }
 
     /// Returns whether the program is the test command of a project that the current user owns. It

@@ -84,7 +84,7 @@ fn add_python_parts(view: &mut View, prefix: &Path, settings: &Settings) {
 
     let mut course_paths = settings.sources.read_files();
     // A replay loads no suite, but its plan names the course.
-    course_paths.extend_from_slice(&settings.private_paths);
+    course_paths.extend_from_slice(&settings.course_paths);
     course_paths.push(".".into());
     for path in python::editable_paths(prefix) {
         let mut project = real_path(&path);
@@ -352,7 +352,7 @@ pub(super) fn real_path(path: &Path) -> PathBuf {
 }
 
 /// Returns the canonical form of the longest part of `path` that exists, followed by the rest.
-pub(super) fn future_path(path: &Path) -> PathBuf {
+fn future_path(path: &Path) -> PathBuf {
     let resolve = |part: &Path| {
         let rest = path.strip_prefix(part).ok()?;
         let mut real = lookup::canonicalize(part)?;

@@ -13,9 +13,7 @@ use std::sync::Arc;
 use results::run_dir::remove_tree;
 use sandbox::{HostIds, Impersonation};
 use serde::{Deserialize, Serialize};
-use walkdir::{DirEntry, WalkDir};
 
-use super::Isolation;
 use super::work_root::{SLOT_COUNT, lock_free_slot, slot_path};
 use crate::os::dir_entries;
 use crate::program::Settings;
@@ -169,45 +167,6 @@ fn remove_public_files(id: u32) -> io::Result<()> {
     Ok(())
 }
 
-/// Removes what submissions that have ended left in any directory to which all users can write.
-/// That takes a search of the root file system, so it is done only if a disk has filled up. Other
-/// file systems may be shared with machines on which the same IDs are in use.
-pub(crate) fn remove_stray_files(settings: &Settings) {
-    if Isolation::of(settings.layers.unwrap_or_default()) == Isolation::OwnUser {
-        remove_strays_below(Path::new("/"));
-    }
-}
-
-fn remove_strays_below(top: &Path) {
-    let allows = |entry: &DirEntry, bits| {
-        entry
-            .metadata()
-            .is_ok_and(|file| file.mode() & bits == bits)
-    };
-    let Ok(device) = top.metadata().map(|dir| dir.dev()) else {
-        return;
-    };
-    let is_reachable = |entry: &DirEntry| {
-        let is_local = entry.metadata().is_ok_and(|file| file.dev() == device);
-        entry.file_type().is_dir() && is_local && allows(entry, 0o001)
-    };
-    for dir in WalkDir::new(top)
-        .into_iter()
-        .filter_entry(is_reachable)
-        .flatten()
-    {
-        if !allows(&dir, 0o003) {
-            continue;
-        }
-        for entry in dir_entries(dir.path()) {
-            if entry.metadata().is_ok_and(|file| is_released(file.uid())) {
-                // Files that cannot be deleted only waste space.
-                let _ = remove_tree(&entry.path());
-            }
-        }
-    }
-}
-
 /// Returns whether `id` is that of a submission that has ended.
 fn is_released(id: u32) -> bool {
     let users = Path::new(TOP_DIR).join(USERS_DIR);
@@ -222,30 +181,4 @@ pub(crate) fn create_open_dir(name: impl AsRef<Path>) -> io::Result<PathBuf> {
         fs::set_permissions(part, Permissions::from_mode(0o755))?;
     }
     dir.canonicalize()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_files_of_ended_submissions_in_public_directories_are_strays() {
-        support::require!(support::host::root());
-        let top = tempfile::tempdir().unwrap();
-        let ended = FIRST_ID + SLOT_COUNT - 1;
-        let files = [("public/a", ended), ("public/b", 1000), ("plain/c", ended)];
-        for (dir, mode) in [("", 0o755), ("public", 0o1777), ("plain", 0o755)] {
-            fs::create_dir_all(top.path().join(dir)).unwrap();
-            fs::set_permissions(top.path().join(dir), Permissions::from_mode(mode)).unwrap();
-        }
-        for (name, owner) in files {
-            fs::write(top.path().join(name), "").unwrap();
-            chown(top.path().join(name), Some(owner), None).unwrap();
-        }
-
-        remove_strays_below(top.path());
-
-        let remains = files.map(|(name, _)| top.path().join(name).exists());
-        assert_eq!(remains, [false, true, true]);
-    }
 }

@@ -1,6 +1,7 @@
 //! The one rule for running a program: derives its user and its sandbox from the trust in it.
 //!
-//! A submission needs namespaces or a user of its own. Anything less needs the teacher's consent.
+//! A submission needs namespaces, or a user of its own and Landlock. Anything less needs the
+//! teacher's consent.
 
 use std::{fmt, fs, io};
 
@@ -18,8 +19,8 @@ const NAMESPACE_SETTINGS: [(&str, &str, &str); 3] = [
     ("user.max_user_namespaces", "0", "15000"),
 ];
 
-/// The way in which a host separates a submission from the teacher and from its classmates. Each is
-/// a row of the table in `SECURITY.md`.
+/// The way in which a host separates a submission from the teacher and from its classmates. See the
+/// table in `SECURITY.md`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Isolation {
     Namespaces,
@@ -42,6 +43,19 @@ impl Isolation {
             Self::OwnUserWithLandlock
         } else {
             Self::OwnUser
+        }
+    }
+
+    /// Returns the step that lets this machine isolate submissions, if it cannot do so now.
+    pub(crate) fn remedy(self) -> Option<String> {
+        match self {
+            Self::Namespaces | Self::OwnUserWithLandlock => None,
+            Self::OwnUser => Some(
+                "Grade on Linux 6.2 or later with Landlock enabled, or where namespaces are \
+                 allowed."
+                    .to_owned(),
+            ),
+            Self::SameUser => Some(same_user_remedy()),
         }
     }
 }
@@ -77,8 +91,8 @@ impl IsolationError {
         }
     }
 
-    fn without_own_user(remedy: String) -> Self {
-        let risk = "changing your files, or the scores of its classmates".to_owned();
+    fn without_isolation(remedy: String) -> Self {
+        let risk = "your files, or from those of its classmates".to_owned();
         Self::Refused { risk, remedy }
     }
 }
@@ -89,7 +103,7 @@ impl Settings {
     ///
     /// # Errors
     ///
-    /// Fails if a submission would run as the current user, who has not agreed to that.
+    /// Fails if a submission would not be isolated, and the user has not agreed to that.
     pub(crate) fn with_trust(&self, trust: Trust) -> Result<Self, IsolationError> {
         let mut settings = self.clone();
         settings.trust = trust;
@@ -98,14 +112,18 @@ impl Settings {
             return Ok(settings);
         }
 
-        let user = match Isolation::of(self.layers.unwrap_or_default()) {
-            Isolation::Namespaces => return Ok(settings),
-            Isolation::SameUser => Err(IsolationError::without_own_user(host_remedy())),
-            Isolation::OwnUser | Isolation::OwnUserWithLandlock => acquire_user(),
-        };
-        match user {
-            Ok(user) => settings.host_user = Some(user),
-            Err(error) => accept_with_consent(error, self)?,
+        let isolation = Isolation::of(self.layers.unwrap_or_default());
+        if let Some(remedy) = isolation.remedy() {
+            accept_with_consent(IsolationError::without_isolation(remedy), self)?;
+        }
+        if matches!(
+            isolation,
+            Isolation::OwnUser | Isolation::OwnUserWithLandlock
+        ) {
+            match acquire_user() {
+                Ok(user) => settings.host_user = Some(user),
+                Err(error) => accept_with_consent(error, self)?,
+            }
         }
         Ok(settings)
     }
@@ -135,10 +153,7 @@ pub(crate) fn refuse_host_network(settings: &Settings) -> Result<(), IsolationEr
 }
 
 /// Passes `error` on, unless it is a refusal whose risk the user has accepted.
-pub(super) fn accept_with_consent(
-    error: IsolationError,
-    settings: &Settings,
-) -> Result<(), IsolationError> {
+fn accept_with_consent(error: IsolationError, settings: &Settings) -> Result<(), IsolationError> {
     match error {
         IsolationError::Refused { .. } if has_consent(settings) => Ok(()),
         _ => Err(error),
@@ -147,15 +162,19 @@ pub(super) fn accept_with_consent(
 
 /// Returns whether the programs run only because of the user's consent.
 pub(super) fn needs_consent(settings: &Settings) -> bool {
-    let has_namespaces = settings.layers.is_some_and(|layers| layers.namespaces);
-    settings.trust == Trust::Submission && !has_namespaces && settings.host_user.is_none()
+    let is_isolated = match Isolation::of(settings.layers.unwrap_or_default()) {
+        Isolation::Namespaces => true,
+        Isolation::OwnUserWithLandlock => settings.host_user.is_some(),
+        Isolation::OwnUser | Isolation::SameUser => false,
+    };
+    settings.trust == Trust::Submission && !is_isolated
 }
 
 fn acquire_user() -> Result<HostUser, IsolationError> {
     HostUser::acquire().map_err(|error| match error.kind() {
         io::ErrorKind::ReadOnlyFilesystem | io::ErrorKind::PermissionDenied => {
             let dir = super::host_user::TOP_DIR;
-            IsolationError::without_own_user(format!(
+            IsolationError::without_isolation(format!(
                 "Make {dir} writable, for example with `docker run -v {dir}`."
             ))
         }
@@ -163,8 +182,7 @@ fn acquire_user() -> Result<HostUser, IsolationError> {
     })
 }
 
-/// Returns the step that lets this machine isolate submissions, if it cannot do so now.
-pub(crate) fn host_remedy() -> String {
+fn same_user_remedy() -> String {
     if !sandbox::IS_SUPPORTED {
         return "Grade as root in a Linux container.".to_owned();
     }

@@ -33,8 +33,8 @@ pub(crate) use aliases::{COMMAND_DIRS, command_dir, is_installed, is_system_path
 pub(crate) use disk::{BUILD_DISK_FACTOR, discard_large_dir, exceeded_disk_limit};
 pub(crate) use engine::plan::Trust;
 pub(crate) use env_vars::{
-    current_environment, home_runtime_dirs, input_variables, local_mirrors,
-    pass_compiler_variables, passthrough_names, program_environment, recorded_environment,
+    current_environment, home_runtime_dirs, input_variables, local_mirrors, may_be_secret,
+    pass_compiler_variables, passthrough_names, program_environment,
 };
 pub(crate) use factory::SandboxFactory;
 pub(crate) use files::{
@@ -43,9 +43,7 @@ pub(crate) use files::{
     user_cache,
 };
 pub(crate) use grading::is_started_by_grader;
-pub(crate) use isolation::{
-    Isolation, IsolationError, has_consent, host_remedy, refuse_host_network,
-};
+pub(crate) use isolation::{Isolation, IsolationError, has_consent, refuse_host_network};
 pub(crate) use shadow_memory::{has_dynamic_symbol, has_shadow_memory};
 #[cfg(test)]
 pub(crate) use work_root::lock_free_slot;
@@ -79,6 +77,13 @@ pub(crate) struct SandboxFlags {
     #[arg(long)]
     build_network: bool,
 
+    /// Download the dependencies of submissions from any address that they name.
+    ///
+    /// By default, downloads contact only the registries of your tools. Builds still get no
+    /// network.
+    #[arg(long)]
+    allow_url_dependencies: bool,
+
     /// Memory limit for each sandboxed process, in MiB [default: 8192]
     #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u32).range(16..))]
     memory_limit: Option<u32>,
@@ -92,7 +97,7 @@ pub(crate) struct SandboxFlags {
 enum SandboxMode {
     /// Use every protection that this machine supports.
     Auto,
-    /// Like auto, but run submissions even without namespaces or a user of their own.
+    /// Like auto, but run submissions even if this machine cannot isolate them.
     Partial,
     /// Require a full sandbox.
     On,
@@ -147,6 +152,12 @@ pub(crate) fn builds_offline(source: &Path, settings: &Settings) -> bool {
     is_untrusted && !is_allowed && is_enforced
 }
 
+/// Returns whether downloads must not contact the addresses that a project names.
+pub(crate) fn uses_only_registries(settings: &Settings) -> bool {
+    let flags = &settings.flags;
+    settings.trust() == Trust::Submission && !flags.allow_url_dependencies && !flags.build_network
+}
+
 /// Returns the maximum size of one node's files.
 pub(crate) fn disk_limit_bytes(settings: &Settings) -> u64 {
     let given = settings.flags.disk_limit;
@@ -166,6 +177,7 @@ impl SandboxFlags {
         sandbox_read: Vec::new(),
         env: Vec::new(),
         build_network: false,
+        allow_url_dependencies: false,
         memory_limit: None,
         disk_limit: None,
     };
@@ -220,6 +232,9 @@ pub(crate) fn format_flags(settings: &Settings) -> String {
 
     if flags.build_network {
         text += " --build-network";
+    }
+    if flags.allow_url_dependencies {
+        text += " --allow-url-dependencies";
     }
 
     if let Some(mib) = flags.memory_limit {

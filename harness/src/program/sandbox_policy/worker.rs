@@ -20,9 +20,6 @@ use crate::program::{Program, Settings};
 pub(crate) struct WorkerAccess {
     /// Programs with absolute paths. The worker can read all that they can.
     pub(crate) programs: Vec<Program>,
-    /// The teacher's files that items use in place: peers, and the paths in a scenario's commands
-    /// or in a submission's overrides.
-    pub(crate) item_files: Vec<PathBuf>,
     /// Whether an item runs a scenario or a test command, which may use sockets.
     pub(crate) has_sockets: bool,
     /// Files and directories that the worker copies or runs.

@@ -36,8 +36,10 @@ pub struct Settings {
     pub(crate) layers: Option<Layers>,
     /// Directories that programs must not see, such as the output directory.
     pub(crate) hidden: Vec<PathBuf>,
-    /// The paths of the course that a submission must not read, for its plans.
-    pub(crate) private_paths: Vec<PathBuf>,
+    /// The files of the suite that grades a submission, for its plans.
+    pub(crate) course_paths: Vec<PathBuf>,
+    /// Whether a submission with a user of its own can do without overriding the modes of files.
+    pub(crate) obeys_modes: bool,
     /// Only [`Self::with_trust`] changes this and the user, which follows from it.
     pub(super) trust: Trust,
     /// The user of the programs, if it is not that of this process.
@@ -96,7 +98,8 @@ impl Settings {
             flags,
             layers,
             hidden: Vec::new(),
-            private_paths: Vec::new(),
+            course_paths: Vec::new(),
+            obeys_modes: false,
             trust: Trust::Own,
             host_user: None,
             variables: None,

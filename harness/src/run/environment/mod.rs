@@ -4,16 +4,17 @@
 
 mod files;
 pub(crate) mod machine;
+mod variables;
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use results::document::{BuildInfo, EnvironmentDocument};
 
-use crate::program::sandbox_policy::recorded_environment;
 use crate::program::{Program, Settings};
 pub(crate) use files::current_exe_hash;
 pub(super) use files::{add_opened_files, compiled_files};
+pub(super) use variables::recorded_environment;
 
 /// The parts of the environment that depend on how the nodes are run.
 #[derive(Debug, Clone, Copy)]

@@ -4,10 +4,15 @@
 //! A download runs the toolchain's own command in a sandbox that has a network but not the project.
 //! It gets only the manifests, so neither the project's code nor its configuration can run.
 //!
+//! For a submission, it contacts only the registries that the tool is configured with. Its script
+//! then gets the variable `ONLY_REGISTRIES`, and writes any other address to the file `refused`.
+//!
 //! - `manifests`: finds the files that declare dependencies.
 //! - `go`, `go_module`: fill the caches that all Go builds read.
+//! - `cargo_sources`: finds the addresses in Cargo's manifests.
 //! - `packages`: downloads for Cargo, npm and pip, which belong to one project.
 
+mod cargo_sources;
 mod go;
 mod go_module;
 mod manifests;
@@ -27,7 +32,7 @@ use workloads::event::{BuildFailure, ExitStatus};
 use super::{
     BuildCommand, CommandError, CommandFailure, real_time, shell_program, wall_limit_of_command,
 };
-use crate::program::sandbox_policy::{host_user, local_mirrors};
+use crate::program::sandbox_policy::{host_user, local_mirrors, uses_only_registries};
 use crate::program::{Grant, Program, Settings};
 pub(crate) use go::{GoCaches, is_go_variable};
 use manifests::Manifests;
@@ -39,6 +44,9 @@ const CERTIFICATE_VARS: [&str; 4] = [
     "SSL_CERT_DIR",
     "SSL_CERT_FILE",
 ];
+
+/// The limit on the list of addresses that a download has refused.
+const MAX_REFUSED_BYTES: u64 = 1 << 20;
 
 /// The packages that a build needs. Directories are absolute, and inside the project.
 #[derive(Debug, Clone)]
@@ -88,6 +96,8 @@ pub(super) struct PendingBuild<'a> {
     cpu_limit: Duration,
     /// The error of the first download that failed.
     pub(super) download_error: Option<CommandError>,
+    /// The first dependency that was left out, because it is not in a registry.
+    pub(super) refused_address: Option<String>,
 }
 
 impl<'a> PendingBuild<'a> {
@@ -106,6 +116,7 @@ impl<'a> PendingBuild<'a> {
             downloads_dir,
             cpu_limit: command.cpu_limit,
             download_error: None,
+            refused_address: None,
         }
     }
 
@@ -176,6 +187,7 @@ impl<'a> PendingBuild<'a> {
                 self.download_error
                     .get_or_insert(CommandError::new(failure, output));
             }
+            self.read_refusal(&dir);
             return Ok(dir);
         }
 
@@ -185,10 +197,14 @@ impl<'a> PendingBuild<'a> {
             handle.write(name, text.as_bytes())?;
         }
 
+        let mut env = Vec::from_iter(certificate_vars().chain(download.env));
+        if uses_only_registries(self.settings) {
+            env.push(("ONLY_REGISTRIES".to_owned(), "1".to_owned()));
+        }
         let mirrors = local_mirrors(self.settings).into_iter().map(Grant::Read);
         let program = Program {
             dir: Some(dir.clone()),
-            env: certificate_vars().chain(download.env).collect(),
+            env,
             grants: mirrors.chain(download.grants).collect(),
             ..shell_program(download.script, download.args)
         };
@@ -209,7 +225,18 @@ impl<'a> PendingBuild<'a> {
             write_json(&failure_file, &error.output).map_err(io::Error::other)?;
             self.download_error.get_or_insert(error);
         }
+        self.read_refusal(&dir);
         Ok(dir)
+    }
+
+    /// Takes note of the first address that the download in `dir` has refused.
+    fn read_refusal(&mut self, dir: &Path) {
+        let list = UntrustedDir::open(dir).and_then(|dir| dir.read("refused", MAX_REFUSED_BYTES));
+        if let Ok(list) = list
+            && let Some(address) = String::from_utf8_lossy(&list).lines().next()
+        {
+            self.refused_address.get_or_insert(address.to_owned());
+        }
     }
 
     /// Sets an environment variable of the build.

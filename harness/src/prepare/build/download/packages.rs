@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::{Download, Manifests, PendingBuild};
+use super::{Download, Manifests, PendingBuild, cargo_sources};
 use crate::prepare::project::static_regex;
 use crate::program::Grant;
+use crate::program::sandbox_policy::uses_only_registries;
 
 const CARGO_SCRIPT: &str = include_str!("scripts/cargo.sh");
 const NPM_SCRIPT: &str = include_str!("scripts/npm.sh");
+const NPM_GUARD: &str = include_str!("scripts/npm_guard.cjs");
 const PIP_SCRIPT: &str = include_str!("scripts/pip.sh");
 
 /// The subdirectory of a download for the manifests, so that none can replace a file of the tool.
@@ -17,11 +19,15 @@ const PROJECT_DIR: &str = "project";
 
 impl PendingBuild<'_> {
     pub(super) async fn provide_cargo(&mut self, manifests: &Manifests) -> io::Result<()> {
-        let dirs = manifests.dirs_with("Cargo.toml");
+        let mut dirs = manifests.dirs_with("Cargo.toml");
         if dirs.is_empty() {
             return Ok(());
         }
         let mut files = manifests.read_all(Path::new(""), &["Cargo.toml", "Cargo.lock"]);
+        if uses_only_registries(self.settings) {
+            self.leave_out_addresses(&mut files);
+            dirs.retain(|dir| files.contains_key(&dir.join("Cargo.toml")));
+        }
         // Cargo rejects a package whose sources do not exist.
         for source in manifests.files_with_extension("rs") {
             files.insert(source.clone(), String::new());
@@ -33,6 +39,22 @@ impl PendingBuild<'_> {
         self.set_var("CARGO_NET_OFFLINE", "true");
         self.program.grants.push(Grant::Write(dir));
         Ok(())
+    }
+
+    /// Removes those of Cargo's `files` that name an address, or that cannot be checked.
+    fn leave_out_addresses(&mut self, files: &mut BTreeMap<PathBuf, String>) {
+        for (path, text) in std::mem::take(files) {
+            match cargo_sources::find_address(&text) {
+                Ok(None) => {
+                    files.insert(path, text);
+                }
+                Ok(Some(address)) => {
+                    self.refused_address.get_or_insert(address);
+                }
+                // The build reports the error.
+                Err(_) => {}
+            }
+        }
     }
 
     pub(super) async fn provide_npm(
@@ -51,6 +73,8 @@ impl PendingBuild<'_> {
         let files = manifests.read_all(Path::new(""), &names);
         let key = format!("npm {top:?} {omits_dev}");
         let mut download = Download::of_manifests(&key, NPM_SCRIPT, &dirs, files);
+        let guard = NPM_GUARD.to_owned();
+        download.files.insert("npm_guard.cjs".into(), guard);
         if omits_dev {
             download
                 .env

@@ -2,16 +2,26 @@
 # arguments. Creates ./complete if it has found all of them.
 export GOWORK=off
 
+# With `direct`, Go would contact the host in the path of a module that no proxy has.
+if test -n "$ONLY_REGISTRIES"; then
+    configured=$(go env GOPROXY)
+    export GOPROXY="$(echo "$configured" | sed -E 's/(^|[,| ])direct/\1off/g')"
+    test "$GOPROXY" = "$configured" || trap list_refused EXIT
+fi
+list_refused() {
+    grep -h 'GOPROXY=off' errors packages | grep -oE '[a-z0-9-]+(\.[a-z0-9-]+)+(/[^ :"@]*)?' >refused
+}
+
 # Go before 1.21 rejects the patch versions and `toolchain` lines that later versions write.
 go list -m >/dev/null 2>&1 || sed -i.old -E 's,^(go [0-9]+\.[0-9]+)\..*,\1,; \,^toolchain ,d' go.mod
 
 go list -mod=mod -e -deps "$@" -f '
-    {{- if .Error}}missing {{printf "%q" .Error.Err}}
+    {{- if .Error}}missing {{printf "%q" .Error.Err}} {{.ImportPath}}
     {{- else if or .DepsErrors (eq .Name "main")}}
     {{- else if .Standard}}standard {{.ImportPath}}
     {{- else if or .CgoFiles .SwigFiles .SwigCXXFiles}}native {{.ImportPath}}
     {{- else}}module {{.ImportPath}}
-    {{- end}}' . >packages || exit
+    {{- end}}' . >packages 2>errors || { cat errors >&2; exit 1; }
 
 # A C compiler must not process a stranger's code while it can write to the shared caches.
 grep -q '^native ' packages && kinds=standard || kinds='standard|module'

@@ -9,6 +9,11 @@ export npm_config_bin_links=false
 # A lock file chooses where packages go, and Node.js loads modules from the home directory.
 export HOME=/nonexistent
 
+if test -n "$ONLY_REGISTRIES"; then
+    ONLY_REGISTRIES=${npm_config_registry:-$(npm config get registry)} || exit
+    export NODE_OPTIONS="--require \"$PWD/npm_guard.cjs\""
+fi
+
 # Each package starts from the bare manifests, because an installed one could contain an `.npmrc`.
 status=0
 for dir; do
