@@ -159,11 +159,13 @@ fn zoo_bugs_shrink_to_plans_that_the_reference_passes() {
 
     assert!(sizes.len() >= 30, "{sizes:?}");
     sizes.retain(|(ops, _)| *ops > 8);
-    // The first needs 20 requests, and the others waste bandwidth only with 100 elements.
+    // The first needs 20 requests, and the second needs two rounds. The others waste bandwidth only
+    // with 100 elements.
     assert_eq!(
         Vec::from_iter(sizes.iter().map(|(_, name)| name.as_str())),
         [
             "stops-reading",
+            "hides-peers",
             "digest-of-order",
             "digest-is-list",
             "always-sends"
