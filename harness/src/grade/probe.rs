@@ -1,15 +1,13 @@
 //! Tries a program on a few requests, to find out whether it implements a workload.
 
 use checker::Verdict;
-use results::document::NodeReport;
-use serde_json::Value;
 use workloads::event::{NodeEvent, NodeEventKind};
 use workloads::options::Concurrency;
 use workloads::random::Seed;
 use workloads::{Event, RunOptions, Workload};
 
 use crate::prepare::{PrepareError, PrepareErrorKind};
-use crate::program::diagnose::{CrashInfo, Lack};
+use crate::program::diagnose::Lack;
 use crate::program::sandbox_policy::ScratchDir;
 use crate::program::{Program, Settings};
 use crate::run::{RunLocation, RunRequest, run};
@@ -34,9 +32,6 @@ pub(super) struct ProbeOutcome {
     pub(super) result: ProbeResult,
     /// The subcommand that the program needed.
     pub(super) subcommand: Option<String>,
-    /// Whether it exited before its first operation had succeeded, and without crashing. A program
-    /// does that after a usage error, or if it is in the mode for another workload.
-    pub(super) has_declined: bool,
     /// The summary of the run, or the error of the build.
     pub(super) summary: String,
 }
@@ -122,32 +117,9 @@ impl Prober {
         Ok(ProbeOutcome {
             result,
             subcommand: None,
-            has_declined: document.stats.ops.ok == 0
-                && document.nodes.iter().any(has_exited_without_crash),
             summary: document.summary,
         })
     }
-}
-
-fn has_exited_without_crash(node: &NodeReport) -> bool {
-    let has_exit_code = node.exit.is_some_and(|exit| exit.code.is_some());
-    has_exit_code && CrashInfo::from_stderr(&node.stderr_tail).is_none()
-}
-
-/// Returns text that the sources of any attempt at `workload` contain: the type of a request in
-/// quotes, or that of its response. Too many workloads have a `read`.
-pub(super) fn keywords(workload: &Workload) -> Vec<String> {
-    let mut keywords = Vec::new();
-    for rpc in workload.rpcs() {
-        if let Ok(body) = serde_json::from_slice::<Value>(rpc.request.as_bytes())
-            && let Some(kind) = body["type"].as_str()
-            && !matches!(kind, "read" | "init")
-        {
-            keywords.push(format!("\"{kind}\""));
-            keywords.push(format!("{kind}_ok"));
-        }
-    }
-    keywords
 }
 
 /// Returns the subcommands with which a single program may select `workload`.

@@ -1,4 +1,4 @@
-//! The programs of a project that has several, and the evidence for choosing among them.
+//! The programs of a project that has several.
 
 use std::path::Path;
 
@@ -44,25 +44,6 @@ impl Candidates {
         Ok(Recipe::new(&self.project, entry, settings))
     }
 
-    /// Returns whether `entry`, or a module that it may use, contains one of `words`. Case and
-    /// underscores are ignored, so that `add_ok` finds `AddOk`.
-    #[must_use]
-    pub fn mentions(&self, entry: &Path, words: &[String]) -> bool {
-        self.project
-            .files
-            .iter()
-            .filter(|file| self.may_use(entry, file))
-            .any(|file| contains_any(file, words))
-    }
-
-    /// Like [`Self::mentions`], but ignores modules, which other programs may share.
-    #[must_use]
-    pub fn mentions_directly(&self, entry: &Path, words: &[String]) -> bool {
-        self.files
-            .iter()
-            .any(|file| file.path == entry && contains_any(file, words))
-    }
-
     /// Returns a sign that the program at `entry` is not the student's.
     #[must_use]
     pub fn find_bundle(
@@ -73,22 +54,6 @@ impl Candidates {
         Bundle::detect(&self.project, entry, names_exercise)
     }
 
-    /// Returns whether `file` may be part of the program at `entry`.
-    fn may_use(&self, entry: &Path, file: &SourceFile) -> bool {
-        if file.path == entry {
-            return true;
-        }
-        if file.is_auxiliary() {
-            return false;
-        }
-
-        let belongs_to_other_program = self.files.iter().any(|program| {
-            let has_separate_dir = !entry.starts_with(program.dir());
-            file.path == program.path || (has_separate_dir && file.path.starts_with(program.dir()))
-        });
-        !belongs_to_other_program
-    }
-
     /// Returns the error for a project in which a program may have been overlooked, because it has
     /// none or uses a language that is not built automatically.
     #[must_use]
@@ -96,10 +61,4 @@ impl Candidates {
         let has_gap = self.files.is_empty() || self.project.unsupported.is_some();
         has_gap.then(|| entry_point::no_program_error(&self.project))
     }
-}
-
-fn contains_any(file: &SourceFile, words: &[String]) -> bool {
-    let normalize = |text: &str| text.to_lowercase().replace('_', "").replace('\'', "\"");
-    let text = normalize(&file.text);
-    words.iter().any(|word| text.contains(&normalize(word)))
 }

@@ -59,7 +59,7 @@ pub(super) fn choose<'a>(
         has_exercise_in(&file.path, exercise)
     });
     narrow(&mut candidates, &|file| is_declared(project, file));
-    narrow(&mut candidates, &SourceFile::is_launcher);
+    narrow(&mut candidates, &|file| project.is_launcher(file));
     narrow(&mut candidates, &has_manifest);
 
     // `v1/main.py` loses to `main.py`, but `v1/echo.py` and `v2/echo.py` remain ambiguous.
@@ -77,23 +77,30 @@ pub(super) fn choose<'a>(
     }
 }
 
-/// Returns a file other than `entry` that may be the real program.
+/// Returns a file that may be the real program, unless `entry` certainly is. A shell script that
+/// may only be a tool is its own rival.
 pub(super) fn find_rival<'a>(
     project: &'a Project,
-    entry: &Path,
+    entry: &'a SourceFile,
     exercise: &str,
 ) -> Option<&'a PathBuf> {
-    let plausible = plausible_files(project, Some(exercise));
-    let entry_file = plausible.iter().find(|file| file.path == entry)?;
-    if entry_file.is_launcher() {
+    if project.is_launcher(entry) {
         return None;
     }
 
-    plausible
+    // Such a script may give the program an argument.
+    let scripts = project
+        .files
         .iter()
+        .filter(|file| file.may_start_node() && !file.is_auxiliary());
+    let rival = plausible_files(project, Some(exercise))
+        .into_iter()
+        .chain(scripts)
         .map(|file| &file.path)
         .chain(&project.unsupported)
-        .find(|path| *path != entry)
+        .find(|path| **path != entry.path);
+    let may_be_tool = entry.language == Language::Shell && !is_conventional(entry, exercise);
+    rival.or(may_be_tool.then_some(&entry.path))
 }
 
 /// Returns the files that could be a node, judging by their contents and their roles. Without an
@@ -107,10 +114,22 @@ pub(super) fn plausible_files<'a>(
     narrow(&mut candidates, &|file| may_be_node(project, file));
     // Sources come before compiled files, which may be stale or built for another machine.
     narrow(&mut candidates, &|file| {
-        file.language.is_script() || file.language.is_compiled() || file.is_launcher()
+        let is_source = file.language.is_script() || file.language.is_compiled();
+        is_source || file.is_other_script() || project.is_launcher(file)
     });
     narrow(&mut candidates, &|file| {
-        file.language != Language::Shell || file.is_launcher()
+        file.language != Language::Shell || project.is_launcher(file)
+    });
+
+    // A launcher outranks the one program that it starts.
+    let mut launched_paths = BTreeSet::new();
+    for file in &candidates {
+        if let [launched] = project.launched_by(file)[..] {
+            launched_paths.insert(&launched.path);
+        }
+    }
+    narrow(&mut candidates, &|file| {
+        !launched_paths.contains(&file.path)
     });
 
     let imported_names: BTreeSet<&str> = project
@@ -126,7 +145,8 @@ pub(super) fn plausible_files<'a>(
     // Next to Haskell sources, for example, a lone script is probably a tool.
     if project.unsupported.is_some() {
         candidates.retain(|file| {
-            file.language != Language::Shell && !file.is_auxiliary() && may_be_node(project, file)
+            let is_tool = file.language == Language::Shell && !project.is_launcher(file);
+            !is_tool && !file.is_auxiliary() && may_be_node(project, file)
         });
     }
     candidates

@@ -80,6 +80,24 @@ pub(super) fn lone_archive(dir: &Path) -> Option<PathBuf> {
     Project::scan(dir).files.is_empty().then_some(only)
 }
 
+/// Renames files such as `counter.py.txt`, if `dir` has no other sources. Editors and upload forms
+/// add that extension.
+pub(super) fn remove_text_extensions(dir: &Path) -> io::Result<()> {
+    let mut files = Vec::from_iter(dir_entries(dir).map(|entry| entry.path()));
+    files.retain(|path| {
+        let source = path.with_extension("");
+        has_extension(path, &["txt"])
+            && Language::from_extension(&source).is_some()
+            && !lookup::exists(source)
+    });
+    if !files.is_empty() && Project::scan(dir).files.is_empty() {
+        for file in files {
+            fs::rename(&file, file.with_extension(""))?;
+        }
+    }
+    Ok(())
+}
+
 /// Renames a lone Java file after its public class, as `javac` requires. Teachers often name
 /// single-file submissions after the student.
 pub(super) fn match_java_file_name(dir: &Path) -> io::Result<()> {

@@ -16,6 +16,7 @@ use walkdir::DirEntry;
 use super::bundle::is_project_document;
 use super::language::{Language, has_extension};
 use super::upload::{MAX_ENTRIES, walk};
+use crate::program::{HEAD_BYTES, Shebang, find_in_own_path, read_head};
 
 /// Number of bytes of each file that are searched for imports and `main` functions.
 const MAX_TEXT_BYTES: u64 = 256 << 10;
@@ -27,8 +28,10 @@ const MAX_FILES: usize = 2000;
 /// Directories of third-party code.
 const DEPENDENCY_DIRS: [&str; 3] = ["node_modules", "site-packages", "vendor"];
 /// The extensions of languages that need `--build` and `--program`.
-const OTHER_LANGUAGES: [&str; 11] = [
-    "clj", "cs", "erl", "ex", "hs", "kt", "ml", "scala", "swift", "ts", "zig",
+const OTHER_LANGUAGES: [&str; 30] = [
+    "clj", "cljs", "cr", "cs", "dart", "erl", "ex", "exs", "fs", "gleam", "groovy", "hs", "jl",
+    "kt", "lisp", "lua", "ml", "nim", "odin", "php", "pl", "pony", "rkt", "roc", "scala", "scm",
+    "swift", "ts", "v", "zig",
 ];
 
 /// Compiles a constant pattern on first use.
@@ -116,7 +119,7 @@ impl Project {
                 if let Some(file) = project.declared_entry(path) {
                     project.declared.push(file);
                 }
-            } else if has_extension(path, &OTHER_LANGUAGES) {
+            } else if has_extension(path, &OTHER_LANGUAGES) && !has_own_interpreter(entry.path()) {
                 project.unsupported.get_or_insert(path.to_owned());
             } else if let Some(language) = Language::detect_file(entry.path()) {
                 let file = project.load(path, language);
@@ -247,6 +250,31 @@ impl Project {
         names
     }
 
+    /// Returns the scripts and jars that `file` starts, if it is a launcher: a shell script that
+    /// finds them next to itself, and builds nothing.
+    pub(super) fn launched_by(&self, file: &SourceFile) -> Vec<&SourceFile> {
+        let own_path = static_regex!(r"\$\{?(0|BASH_SOURCE)");
+        let build_tool = static_regex!(
+            r"\b(go (build|run)|cargo|make|mvn|gradlew?|javac|gcc|g\+\+|npm|pip3?)\b"
+        );
+        let text = &file.text;
+        if !file.may_start_node() || !own_path.is_match(text) || build_tool.is_match(text) {
+            return Vec::new();
+        }
+
+        let is_separator = |character: char| " \t\r\n/\"';".contains(character);
+        let words = BTreeSet::from_iter(text.split(is_separator).map(OsStr::new));
+        let is_launched = |other: &&SourceFile| {
+            let name = other.path.file_name().unwrap_or_default();
+            (other.language.runs_in_place() || other.is_other_script()) && words.contains(name)
+        };
+        self.files.iter().filter(is_launched).collect()
+    }
+
+    pub(super) fn is_launcher(&self, file: &SourceFile) -> bool {
+        !self.launched_by(file).is_empty()
+    }
+
     /// Returns whether a source file, or a directory that contains one, has this name.
     pub(super) fn has_module(&self, name: &str) -> bool {
         self.stems.contains(name) || self.dir_names.contains(name)
@@ -295,23 +323,25 @@ impl SourceFile {
             .is_match(&self.text)
     }
 
-    /// Returns whether the file is a shell script that only starts a program next to itself.
-    pub(super) fn is_launcher(&self) -> bool {
-        if self.language != Language::Shell {
-            return false;
-        }
-
-        let own_path = static_regex!(r"\$\{?(0|BASH_SOURCE)");
-        let script_name = static_regex!(r"\.(py|[cm]?js|rb)\b");
-        let build_tool = static_regex!(
-            r"\b(go (build|run)|cargo|make|mvn|gradlew?|javac?|gcc|g\+\+|npm|pip3?)\b"
-        );
-        let test_command = static_regex!(r"(maelstrom|splitbrain)\S* (test|grade)");
-        own_path.is_match(&self.text)
-            && script_name.is_match(&self.text)
-            && !build_tool.is_match(&self.text)
-            && !test_command.is_match(&self.text)
+    /// Returns whether the file is a script for an interpreter without a recipe, such as Deno.
+    pub(super) fn is_other_script(&self) -> bool {
+        self.language == Language::Executable && self.text.starts_with("#!")
     }
+
+    /// Returns whether the file is a shell script that may start a node, and not the tests.
+    pub(super) fn may_start_node(&self) -> bool {
+        let test_command = static_regex!(r"(maelstrom|splitbrain)\S* (test|grade|serve)");
+        self.language == Language::Shell && !test_command.is_match(&self.text)
+    }
+}
+
+/// Returns whether the `#!` line of a file names an installed interpreter that has no recipe.
+fn has_own_interpreter(path: &Path) -> bool {
+    let head = read_head(path, HEAD_BYTES).unwrap_or_default();
+    Shebang::parse(&String::from_utf8_lossy(&head)).is_some_and(|shebang| {
+        Language::from_interpreter(shebang.name).is_none()
+            && find_in_own_path(shebang.command.as_ref(), Path::new("/")).is_some()
+    })
 }
 
 /// Returns whether an entry is hidden, or belongs to a third-party package or to Maelstrom.

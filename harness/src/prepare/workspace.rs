@@ -15,14 +15,14 @@ use super::control::{Runtime, confirm_build_error};
 use super::error::{PrepareError, PrepareErrorKind};
 use super::failure::{classify_failure, machine_error};
 use super::language::Language;
-use super::nesting::{lone_archive, match_java_file_name, step_into};
+use super::nesting::{lone_archive, match_java_file_name, remove_text_extensions, step_into};
 use super::options::BuildOptions;
 use super::project::Project;
 use super::project_file::ProjectFile;
 use super::recipe::{BuildStep, OUTPUT_DIR, Recipe, SCRATCH_DIR, output_dir};
 use super::roles::expand_roles;
 use super::stage::Stager;
-use super::upload::{MAX_BYTES, MAX_ENTRIES, Upload, walk};
+use super::upload::{MAX_BYTES, MAX_ENTRIES, Upload, decode_name, walk};
 use super::{entry_point, race_detector};
 use crate::program::diagnose::stop_reason;
 use crate::program::fingerprint::{Fingerprint, ReadBudget, hash_file};
@@ -226,12 +226,18 @@ impl Workspace {
         }
 
         let project = self.scan(options);
-        let entry = &entry_point::find(&project, exercise).ok()?.path;
+        let entry = entry_point::find(&project, exercise).ok()?;
         let rival = entry_point::find_rival(&project, entry, exercise)?;
+        let reason = if *rival == entry.path {
+            "it may only be a tool".to_owned()
+        } else {
+            format!("{} may be the real program", rival.display())
+        };
+        let pattern = toml::Value::from(globset::escape(&decode_name(rival.as_os_str())));
         Some(format!(
-            "{} earned no points, but {} may be the real program",
-            entry.display(),
-            rival.display()
+            "{} earned no points, but {reason}. To choose that, pass --program, or add \
+             `program = {pattern}` to the submission's table in --overrides FILE.",
+            entry.path.display()
         ))
     }
 
@@ -432,6 +438,7 @@ fn copy_uploads(
     }
 
     stager.finish()?;
+    remove_text_extensions(&root)?;
     match_java_file_name(&root)?;
     expand_roles(&root, expected_dirs)?;
     Ok(root)

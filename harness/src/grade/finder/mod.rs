@@ -1,4 +1,7 @@
-//! Finds the program of one item in a project: by a pattern, by its name, or else by probing.
+//! Finds the program of one item in a project: by an explicit choice, else by its name, else by a
+//! probe that passes.
+//!
+//! If none of these applies, the item costs points only if every candidate belongs to another item.
 
 mod doubt;
 mod keys;
@@ -8,15 +11,15 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use workloads::suite::{Item, ItemKind, PathMatch, Suite};
-use workloads::{Workload, built_in_workloads, resolve_workload};
+use workloads::{Workload, resolve_workload};
 
-use super::probe::{ProbeOutcome, ProbeResult, Prober, keywords, subcommands};
+use super::probe::{ProbeOutcome, ProbeResult, Prober, subcommands};
 use crate::prepare::build::wall_limit_of_command;
 use crate::prepare::{
     BuildOptions, Candidates, PrepareError, PrepareErrorKind, ProjectFile, Recipe, Workspace,
 };
 use crate::program::{Program, fill_placeholders, has_placeholder};
-use doubt::{Doubt, is_unassigned};
+use doubt::Doubt;
 use keys::describe_unknown_key;
 
 /// Maximum number of programs with equally good names that are built and probed for one workload.
@@ -26,6 +29,9 @@ const BASE_PROBE_TIME: Duration = Duration::from_secs(120);
 
 /// The programs that are attempts at one workload, by entry point.
 type Attempts = BTreeMap<PathBuf, ProbeOutcome>;
+
+/// The program of an item, and the subcommand that it needs.
+type Choice = (Recipe, Option<String>);
 
 /// The item whose program is being searched for by probing.
 #[derive(Clone, Copy)]
@@ -153,13 +159,13 @@ impl<'a> Finder<'a> {
                 .any(|path| suite.challenges.is_named(path))
     }
 
-    /// Chooses the program of `item`, and the subcommand that it needs. Probes if necessary.
+    /// Chooses the program of `item`. Probes if necessary.
     pub(super) async fn find(
         &mut self,
         suite: &Suite,
         item: &Item,
         prober: Prober,
-    ) -> Result<(Recipe, Option<String>), PrepareError> {
+    ) -> Result<Choice, PrepareError> {
         if let Some(recipe) = self.find_by_name(suite, item)? {
             return Ok((recipe, None));
         }
@@ -178,12 +184,11 @@ impl<'a> Finder<'a> {
         let mut own_paths = Vec::from_iter(self.candidates.paths().map(Path::to_owned));
         own_paths.retain(|path| !bundled.contains(path));
 
-        if let Some((recipe, subcommand)) = self.search(search, &own_paths).await? {
-            self.check_other_language(search, &recipe.entry)?;
-            return Ok((recipe, subcommand));
+        if let Some(found) = self.search(search, &own_paths).await? {
+            return Ok(found);
         }
-        if let Some((path, error)) = self.find_unusable_program(search, &own_paths).await? {
-            return Err(Doubt::Unusable(&error).to_error(item, path));
+        if let Some(error) = self.doubt_unclaimed(search, &own_paths).await? {
+            return Err(error);
         }
         if let Some((recipe, _)) = self.search(search, &bundled).await? {
             return Err(Doubt::Bundled.to_error(item, &recipe.entry));
@@ -191,96 +196,97 @@ impl<'a> Finder<'a> {
         if let Some(error) = self.candidates.find_gap() {
             return Err(error);
         }
+        if let Some(found) = self.search_failing(search, &own_paths).await? {
+            return Ok(found);
+        }
         let reason = "found no program for this item. If there is one, add \
                       `program.ITEM = \"PATH\"` to splitbrain.toml or to --overrides FILE.";
         Err(PrepareError::not_attempted(reason))
     }
 
-    /// Chooses among `candidates` by probing, and prefers those with better names.
+    /// Chooses among `candidates`: one that is named after the item, else one whose probe passes,
+    /// else a node whose name hints at the item.
     async fn search(
         &mut self,
         search: Search<'_>,
         candidates: &[PathBuf],
-    ) -> Result<Option<(Recipe, Option<String>)>, PrepareError> {
-        use PathMatch::{Named, Numbered, Other, Unnamed};
-        let Search {
-            suite,
-            item,
-            workload,
-            prober,
-        } = search;
-        let words = keywords(workload);
+    ) -> Result<Option<Choice>, PrepareError> {
+        use PathMatch::{Hinted, Named, Other, Unnamed};
+        use ProbeResult::{NotBuilt, Passed, Started};
 
-        let mut is_truncated = false;
-        for relation in [Named, Numbered, Unnamed, Other] {
-            let candidates = candidates.iter().map(PathBuf::as_path);
-            let mut paths = filter_paths(candidates, suite, suite.workload_name(item), relation);
-            is_truncated |= paths.len() > MAX_PROBED;
-            paths.truncate(MAX_PROBED);
-
-            let attempts = self
-                .find_attempts(paths, relation, workload, &words, prober)
-                .await?;
-            let stage_paths = select_stage(suite, item, attempts.keys());
-            if let Some(recipe) = self.choose_best(item, stage_paths, &attempts, relation)? {
-                let subcommand = attempts[&recipe.entry].subcommand.clone();
-                return Ok(Some((recipe, subcommand)));
+        for (relation, minimum) in [
+            (Named, NotBuilt),
+            (Hinted, Passed),
+            (Unnamed, Passed),
+            (Other, Passed),
+            (Hinted, Started),
+        ] {
+            let mut attempts = self.probe_all(search, candidates, relation).await?;
+            attempts.retain(|_, outcome| outcome.result >= minimum);
+            if minimum == Started {
+                // Students also number their programs in their own way.
+                for path in Vec::from_iter(attempts.keys().cloned()) {
+                    if self.passes_any_probe(&path, search).await? {
+                        attempts.remove(&path);
+                    }
+                }
             }
-        }
-
-        if is_truncated {
-            let reason = format!(
-                "none of the first {MAX_PROBED} programs fits. Name one in splitbrain.toml."
-            );
-            return Err(PrepareError::new(
-                PrepareErrorKind::AmbiguousProgram,
-                reason,
-            ));
+            if let Some(choice) = self.choose_best(search, &attempts, relation)? {
+                return Ok(Some(choice));
+            }
         }
         Ok(None)
     }
 
-    /// Probes the programs at `paths`, and returns those that are attempts at `workload`. `words`
-    /// are its [`keywords`].
-    async fn find_attempts(
+    /// Chooses a program of another item that may be meant for this one too: it handles the
+    /// requests, or it is the only one. The student then sees its failure, and a program that
+    /// needs several nodes can still pass.
+    async fn search_failing(
         &mut self,
-        paths: Vec<PathBuf>,
+        search: Search<'_>,
+        candidates: &[PathBuf],
+    ) -> Result<Option<Choice>, PrepareError> {
+        let relation = PathMatch::Unnamed;
+        let mut attempts = self.probe_all(search, candidates, relation).await?;
+        let minimum = match candidates {
+            [_] => ProbeResult::Started,
+            _ => ProbeResult::Responded,
+        };
+        attempts.retain(|_, outcome| outcome.result >= minimum);
+        self.choose_best(search, &attempts, relation)
+    }
+
+    /// Probes those `candidates` that have this `relation` to the item.
+    async fn probe_all(
+        &mut self,
+        search: Search<'_>,
+        candidates: &[PathBuf],
         relation: PathMatch,
-        workload: &Workload,
-        words: &[String],
-        prober: Prober,
     ) -> Result<Attempts, PrepareError> {
-        let is_alone = self.candidates.paths().count() == 1;
+        let Search { suite, item, .. } = search;
+        let candidates = candidates.iter().map(PathBuf::as_path);
+        let paths = filter_paths(candidates, suite, suite.workload_name(item), relation);
+        if paths.len() > MAX_PROBED {
+            return Err(too_many_programs());
+        }
+
         let mut attempts = Attempts::new();
         for path in paths {
-            let is_mentioned = self.candidates.mentions(&path, words);
-            if relation == PathMatch::Other && !is_mentioned {
-                continue;
-            }
-
-            let outcome = self.probe(&path, workload, prober).await?;
-            let may_lack_setting = outcome.has_declined && is_mentioned && is_unassigned(relation);
-            if may_lack_setting || !is_attempt(relation, outcome.result, is_mentioned, is_alone) {
-                continue;
-            }
-
-            let is_doubtful = relation != PathMatch::Named && outcome.result != ProbeResult::Passed;
-            if is_doubtful && self.solves_other(&path, workload, prober).await? {
-                continue;
-            }
+            let outcome = self.probe(&path, search.workload, search.prober).await?;
             attempts.insert(path, outcome);
         }
         Ok(attempts)
     }
 
-    /// Chooses among the `paths` whose probes got furthest. Returns `None` if there are no paths.
+    /// Chooses among the `attempts` for the item's stage whose probes got furthest. Returns `None`
+    /// if there are none.
     fn choose_best(
         &self,
-        item: &Item,
-        mut paths: Vec<&Path>,
+        Search { suite, item, .. }: Search<'_>,
         attempts: &Attempts,
         relation: PathMatch,
-    ) -> Result<Option<Recipe>, PrepareError> {
+    ) -> Result<Option<Choice>, PrepareError> {
+        let mut paths = select_stage(suite, item, attempts.keys());
         let Some(best) = paths.iter().map(|path| attempts[*path].result).max() else {
             return Ok(None);
         };
@@ -290,33 +296,30 @@ impl<'a> Finder<'a> {
             paths.truncate(1);
         }
 
-        let choice = self.candidates.choose(&paths, &self.workspace.settings);
+        let settings = &self.workspace.settings;
+        let mut choice = self.candidates.choose(&paths, settings);
         let are_alternative_solutions = best == ProbeResult::Passed && relation == PathMatch::Named;
         // `counter-v2` sorts after `counter`.
         if choice.is_err()
             && are_alternative_solutions
             && let Some(&latest) = paths.iter().max_by_key(|path| path.with_extension(""))
         {
-            return self
-                .candidates
-                .choose(&[latest], &self.workspace.settings)
-                .map(Some);
+            choice = self.candidates.choose(&[latest], settings);
         }
-        choice
-            .map(Some)
-            .map_err(|error| Doubt::Tied(&error).to_error(item, paths[0]))
+
+        let recipe = choice.map_err(|error| Doubt::Tied(&error).to_error(item, paths[0]))?;
+        let subcommand = attempts[&recipe.entry].subcommand.clone();
+        Ok(Some((recipe, subcommand)))
     }
 
-    /// Returns whether a program passes one of the [`similar_workloads`].
-    async fn solves_other(
+    /// Returns whether a program passes the probe of any workload of the suite.
+    async fn passes_any_probe(
         &mut self,
         path: &Path,
-        workload: &Workload,
-        prober: Prober,
+        Search { suite, prober, .. }: Search<'_>,
     ) -> Result<bool, PrepareError> {
-        for other in similar_workloads(workload) {
-            let outcome = self.probe(path, other, prober).await?;
-            if outcome.result == ProbeResult::Passed {
+        for workload in suite.challenges.workloads() {
+            if self.probe(path, workload, prober).await?.result == ProbeResult::Passed {
                 return Ok(true);
             }
         }
@@ -335,11 +338,7 @@ impl<'a> Finder<'a> {
             return Ok(known.clone());
         }
         if self.probe_time > BASE_PROBE_TIME + wall_limit_of_command(self.options.cpu_limit()) {
-            let reason = "trying all programs takes too long. Name one in splitbrain.toml.";
-            return Err(PrepareError::new(
-                PrepareErrorKind::AmbiguousProgram,
-                reason,
-            ));
+            return Err(too_many_programs());
         }
 
         #[expect(clippy::disallowed_methods, reason = "the limit is on real time")]
@@ -366,7 +365,6 @@ impl<'a> Finder<'a> {
                 return Ok(ProbeOutcome {
                     result: ProbeResult::NotBuilt,
                     subcommand: None,
-                    has_declined: false,
                     summary: error.message,
                 });
             }
@@ -422,40 +420,10 @@ fn filter_paths<'a>(
         .collect()
 }
 
-/// Returns whether a program is an attempt at a workload, given whether its sources mention the
-/// workload's requests and whether it is the only program.
-///
-/// A broken program counts if anything suggests that it was meant for the workload, so that the
-/// student sees the failure instead of "not attempted".
-fn is_attempt(
-    relation: PathMatch,
-    result: ProbeResult,
-    is_mentioned: bool,
-    is_alone: bool,
-) -> bool {
-    if relation == PathMatch::Named {
-        return true;
-    }
-    match result {
-        ProbeResult::Passed => true,
-        _ if relation == PathMatch::Other => is_alone,
-        _ if relation == PathMatch::Numbered && is_mentioned => true,
-        ProbeResult::Responded | ProbeResult::NotBuilt => is_mentioned || is_alone,
-        ProbeResult::Started => is_mentioned && is_alone,
-        ProbeResult::NotStarted => is_alone,
-    }
-}
-
-/// Returns those of Maelstrom's workloads that have the same request types as `workload`, as
-/// `txn-list-append` has those of `txn-rw-register`.
-fn similar_workloads(workload: &Workload) -> Vec<&'static Workload> {
-    let mut others = Vec::from_iter(built_in_workloads().map(AsRef::as_ref));
-    others.retain(|other: &&Workload| {
-        other.is_from_maelstrom()
-            && other.request_types(false) == workload.request_types(false)
-            && other.request_types(true) == workload.request_types(true)
-    });
-    others
+fn too_many_programs() -> PrepareError {
+    let reason = "trying all programs takes too long. Add `program.ITEM = \"PATH\"` to \
+                  splitbrain.toml or to --overrides FILE.";
+    PrepareError::new(PrepareErrorKind::AmbiguousProgram, reason)
 }
 
 fn select_stage<'a>(

@@ -44,8 +44,9 @@ struct Challenge {
 pub enum PathMatch {
     /// The path names the workload, or one of its stages.
     Named,
-    /// The path has only the item's number, which may also be a student's own numbering.
-    Numbered,
+    /// The path has only the item's number or one of its requests, as `3.py` and `generate.rs` do.
+    /// It may also follow a student's own numbering, or be a tool.
+    Hinted,
     /// The path names no workload.
     Unnamed,
     /// The path names another workload.
@@ -90,9 +91,9 @@ impl Challenges {
             .any(|challenge| self.compare(path, &challenge.workload) == PathMatch::Named)
     }
 
-    /// Returns whether `path` names any of the workloads, or has the number of an item.
+    /// Returns whether `path` names any of the workloads, or hints at one.
     #[must_use]
-    pub fn is_named_or_numbered(&self, path: &Path) -> bool {
+    pub fn is_named_or_hinted(&self, path: &Path) -> bool {
         self.0
             .iter()
             .any(|challenge| self.compare(path, &challenge.workload) != PathMatch::Unnamed)
@@ -122,14 +123,13 @@ impl Challenges {
             return PathMatch::Other;
         }
 
-        let Some(number) = words.iter().find(|word| is_number(word)) else {
-            return PathMatch::Unnamed;
-        };
-        let is_numbered = self
-            .with_workload(workload)
-            .any(|challenge| challenge.has_number(number));
-        if is_numbered {
-            PathMatch::Numbered
+        let number = words.iter().find(|word| is_number(word));
+        let is_hinted = self.with_workload(workload).any(|challenge| {
+            number.is_some_and(|number| challenge.has_number(number))
+                || challenge.has_update_among(&words)
+        });
+        if is_hinted {
+            PathMatch::Hinted
         } else {
             PathMatch::Unnamed
         }
@@ -294,6 +294,14 @@ impl Challenge {
     /// Returns whether `word` is the number in the ID.
     fn has_number(&self, word: &str) -> bool {
         self.number.as_deref() == Some(word)
+    }
+
+    /// Returns whether one of `words` is the type of a request that is not a read.
+    fn has_update_among(&self, words: &[String]) -> bool {
+        resolve_workload(&self.run.options).is_ok_and(|workload| {
+            let updates = workload.request_types(false);
+            words.iter().any(|word| updates.contains(&word.as_str()))
+        })
     }
 
     /// Counts the letters of the workload's name that are among `words`. A long word may be part of

@@ -13,7 +13,7 @@ fn challenges(suite: &str) -> Challenges {
 
 #[test]
 fn path_names_a_workload_by_its_words_or_its_label() {
-    use PathMatch::{Named, Numbered, Other, Unnamed};
+    use PathMatch::{Hinted, Named, Other, Unnamed};
     let glomers = challenges("gossip-glomers");
     for (path, workload, expected) in [
         ("cmd/maelstrom-echo/main.go", "echo", Named),
@@ -24,7 +24,7 @@ fn path_names_a_workload_by_its_words_or_its_label() {
         ("4-broadcast-multi/main.go", "g-counter", Other),
         ("multi-node-fault-tolerance/main.go", "broadcast", Named),
         ("cmd/pn-counter/main.go", "g-counter", Other),
-        ("02-uid.rs", "unique-ids", Numbered),
+        ("02-uid.rs", "unique-ids", Hinted),
         ("src/main.c", "broadcast", Unnamed),
     ] {
         assert_eq!(glomers.compare(path.as_ref(), workload), expected, "{path}");
