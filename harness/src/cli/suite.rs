@@ -309,6 +309,7 @@ impl GradeTarget {
             replay: String::new(),
             verify: self.verify,
             build: self.build.limit_only(),
+            deadline: self.deadline,
         })
     }
 

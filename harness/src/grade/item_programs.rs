@@ -6,6 +6,7 @@ use sandbox::lookup;
 use workloads::suite::{Item, Suite};
 
 use super::GradeRequest;
+use super::deadline::{Deadline, within};
 use super::finder::Finder;
 use super::probe::Prober;
 use crate::prepare::{
@@ -76,9 +77,12 @@ impl GradeRequest {
             return self.prepare_from(&workspace, source, options, limits).await;
         }
 
+        let deadline = self.deadline;
         let prepare = async |suite: &Suite, item: &Item| {
-            prepare_with_placeholders(&given, item, suite.workload_name(item), options, settings)
-                .await
+            let workload = suite.workload_name(item);
+            let build = prepare_with_placeholders(&given, item, workload, options, settings);
+            let result = within(Deadline::next_turn(deadline), Box::pin(build)).await;
+            result.unwrap_or_else(ItemProgram::from)
         };
         self.assign(false, prepare).await
     }
@@ -97,9 +101,11 @@ impl GradeRequest {
             None => Vec::new(),
         };
         let mut finder = Finder::new(workspace, options, &args);
+        finder.deadline = self.deadline;
         let prober = Prober {
             clock: self.clock,
             limits,
+            deadline: self.deadline,
         };
 
         let is_recognized = finder.has_named_program(&self.suite);

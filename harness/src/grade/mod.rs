@@ -5,7 +5,8 @@
 //! to points and has no side effects. `control` keeps a broken runtime from becoming a score.
 //!
 //! If a project has a program for each item, `item_programs` prepares them beforehand, with the
-//! help of `finder` and `probe`. `layout` knows which files a submission must have.
+//! help of `finder` and `probe`. `layout` knows which files a submission must have. `deadline`
+//! shares the real time among builds and items.
 //!
 //! - `worker`: grades each submission in a confined worker.
 //! - `regrade`: replaces an earlier grade, or some of its items.
@@ -14,6 +15,7 @@
 
 pub(crate) mod class;
 mod control;
+mod deadline;
 mod finder;
 mod item_programs;
 pub(crate) mod layout;
@@ -35,6 +37,7 @@ use std::path::PathBuf;
 
 use checker::Verdict;
 use results::document::{GradeDocument, ItemResult, StopReason, TimeMode, with_bounded_texts};
+use results::run_dir::remove_result;
 use results::{Exit, VerdictDocument};
 use workloads::campaign::Timing;
 use workloads::random::Seed;
@@ -47,6 +50,8 @@ use crate::run::RunRequest;
 use crate::run::transcript::{Termination, run_transcript};
 use crate::supervisor::ClockMode;
 use crate::supervisor::cancellation::Cancellation;
+pub use deadline::Deadline;
+use deadline::within;
 pub(crate) use finder::Finder;
 pub use item_programs::ItemProgram;
 use observer::NestedObserver;
@@ -85,6 +90,8 @@ pub struct GradeRequest {
     pub verify: bool,
     /// The options for building the programs that items name.
     pub build: BuildOptions,
+    /// The time at which grading must end.
+    pub deadline: Option<Deadline>,
 }
 
 impl GradeRequest {
@@ -245,6 +252,8 @@ struct Grader<'a> {
     finished_runs: Vec<(RunRequest, VerdictDocument)>,
     /// The timing of the program, once it has been measured.
     timing: Option<Timing>,
+    /// The end of the time for the current item.
+    turn: Option<Deadline>,
     /// The result of each finished item, in suite order.
     results: Vec<Option<ItemResult>>,
 }
@@ -268,6 +277,7 @@ impl<'a> Grader<'a> {
             looping_programs: Vec::new(),
             finished_runs: Vec::new(),
             timing: None,
+            turn: None,
             results: request.suite.items.iter().map(|_| None).collect(),
         }
     }
@@ -284,8 +294,19 @@ impl<'a> Grader<'a> {
         }
 
         self.observer.on_item_start(item);
-        let result = run(self).await;
-        let result = with_bounded_texts(self.confirm(item, result).await);
+        let turn = self.turn;
+        let work = async {
+            let result = run(self).await;
+            self.confirm(item, result).await
+        };
+        let result = match within(turn, Box::pin(work)).await {
+            Ok(result) => with_bounded_texts(result),
+            Err(error) => {
+                // The files of a run that was dropped are incomplete.
+                let _ = remove_result(&dir);
+                points::unprepared_result(item, &error)
+            }
+        };
         self.observer.on_step_finish(Some(&result));
         result
     }
@@ -339,10 +360,11 @@ impl<'a> Grader<'a> {
             (request.hides_any_of(item), !is_transcript)
         });
 
-        for (index, item) in items {
+        for (later_items, (index, item)) in (0..items.len()).rev().zip(items) {
             if self.interrupted {
                 return;
             }
+            self.turn = request.deadline.map(|end| end.turn(later_items));
             let result = match &item.kind {
                 _ if item.is_sub_suite() => self.grade_sub_suite(item).await,
                 ItemKind::Suite(_) => continue,
@@ -369,11 +391,13 @@ impl<'a> Grader<'a> {
             return points::unknown_result(item, "the suite was not loaded".to_owned());
         };
         request.dir = self.request.dir.join(&item.id);
+        request.deadline = self.turn;
 
         if item.program.is_some()
             && let Some(given) = request.program
         {
-            match prepare_program(given, &item.id, &self.request.build, self.settings).await {
+            let build = prepare_program(given, &item.id, &self.request.build, self.settings);
+            match within(self.turn, Box::pin(build)).await.flatten() {
                 Ok(program) => request.program = Some(program),
                 Err(error) => {
                     let document = unprepared_grade(&request.suite, &error);

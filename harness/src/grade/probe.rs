@@ -6,6 +6,7 @@ use workloads::options::Concurrency;
 use workloads::random::Seed;
 use workloads::{Event, RunOptions, Workload};
 
+use super::deadline::{Deadline, within};
 use crate::prepare::{PrepareError, PrepareErrorKind};
 use crate::program::diagnose::Lack;
 use crate::program::sandbox_policy::ScratchDir;
@@ -41,6 +42,7 @@ pub(super) struct ProbeOutcome {
 pub(super) struct Prober {
     pub(super) clock: ClockMode,
     pub(super) limits: RunLimits,
+    pub(super) deadline: Option<Deadline>,
 }
 
 impl Prober {
@@ -84,8 +86,9 @@ impl Prober {
                 is_ready |= matches!(kind, NodeEventKind::Ready);
             }
         };
-        let document = run(&request, &mut on_event, &mut stop, settings)
-            .await
+        let work = Box::pin(run(&request, &mut on_event, &mut stop, settings));
+        let document = within(Deadline::next_turn(self.deadline), work)
+            .await?
             .map_err(|error| machine_error(error.to_string()))?;
 
         if document.has_machine_failed() {

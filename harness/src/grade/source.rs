@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use workloads::random::Seed;
 use workloads::suite::Suite;
 
-use super::GradeRequest;
+use super::{Deadline, GradeRequest};
 use crate::error::FatalError;
 use crate::prepare::BuildOptions;
 use crate::program::{Program, Settings};
@@ -29,6 +29,7 @@ pub(crate) struct GradeTarget {
     /// Whether failures are shrunk before they are reported.
     pub(crate) shrinks: bool,
     pub(crate) build: BuildOptions,
+    pub(crate) deadline: Option<Deadline>,
 }
 
 /// A reference to a suite, which each process loads by itself.

@@ -9,7 +9,7 @@ use workloads::event::{NodeEvent, NodeEventKind, Problem};
 use workloads::suite::{Item, ItemKind};
 use workloads::{Event, RunOptions, resolve_workload};
 
-use super::{GradeRequest, Grader};
+use super::{GradeRequest, Grader, within};
 use crate::program::Program;
 use crate::run::{RunLocation, RunRequest, run};
 
@@ -48,11 +48,13 @@ impl Grader<'_> {
                 _ => {}
             }
         };
-        let result = run(&request, &mut on_event, self.stop, self.settings).await;
+        let turn = self.request.deadline.map(|end| end.turn(items.len()));
+        let work = run(&request, &mut on_event, self.stop, self.settings);
+        let result = within(turn, Box::pin(work)).await;
         self.observer.on_step_finish(None);
 
         // Ignore an error here. The items hit the same error and report it.
-        let document = result.ok()?;
+        let document = result.ok()?.ok()?;
         self.interrupted = document.is_interrupted();
         self.has_started = is_ready;
         let all_send_init = items.iter().all(sends_init);

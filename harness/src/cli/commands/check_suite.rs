@@ -208,6 +208,7 @@ fn grade_request(
         clock: ClockMode::Auto,
         verify: false,
         shrinks: false,
+        deadline: None,
     };
     target.build_request(suite.clone(), settings)
 }

@@ -10,6 +10,7 @@ use results::quote::shell_quote;
 use results::run_dir::ResultKind;
 use results::{Exit, RunDir, render};
 use serde_json::json;
+use workloads::options::duration::Seconds;
 use workloads::random::Seed;
 use workloads::suite::Suite;
 
@@ -25,7 +26,7 @@ use crate::grade::class::{ClassGrader, ClassRequest, SubmissionPlan, merge};
 use crate::grade::layout::SubmissionLayout;
 use crate::grade::regrade::GradeDir;
 use crate::grade::worker::{GivenProgram, GradeTask, given_access, grade_all, submission_access};
-use crate::grade::{GradeTarget, SuiteSource, most_relevant_run, unprepared_grade};
+use crate::grade::{Deadline, GradeTarget, SuiteSource, most_relevant_run, unprepared_grade};
 use crate::prepare::{BuildOptions, PrepareError, is_project};
 use crate::program::sandbox_policy::{Trust, WorkerAccess, is_shared};
 use crate::program::{Program, Settings};
@@ -115,6 +116,13 @@ pub(crate) struct GradeArgs {
     /// With --all: a TOML file that sets `program`, `build` or `args` for individual submissions.
     #[arg(long, value_name = "FILE", requires = "all")]
     pub(crate) overrides: Option<PathBuf>,
+
+    /// Finish within this real time (bare number: s).
+    ///
+    /// Builds and items share it. One that uses up its share is not graded, and the others still are.
+    #[arg(long, value_name = "DURATION", value_parser = Seconds::<u32>::parse_limit)]
+    #[arg(conflicts_with_all = ["all", "merge"])]
+    deadline: Option<u32>,
 
     #[command(flatten)]
     pub(crate) recipe: BuildOptions,
@@ -224,6 +232,9 @@ pub(crate) fn run(
         verify: args.program.verify,
         shrinks: !args.program.no_shrink,
         build: args.recipe.clone(),
+        deadline: args
+            .deadline
+            .map(|length_s| Deadline::after(Duration::from_secs(length_s.into()))),
     };
     let Some(submissions) = &args.all else {
         return grade_program(args, source, &suite, target, output, settings);

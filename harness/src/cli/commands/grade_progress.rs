@@ -61,7 +61,7 @@ impl GradeObserver for ProgressReporter<'_> {
 }
 
 /// The grade of a program while a worker computes it. The reports are updated after each item, in
-/// case an autograder kills this process.
+/// case this process is killed.
 pub(super) struct LiveGrade<'a> {
     grade: GradeDocument,
     is_final: bool,

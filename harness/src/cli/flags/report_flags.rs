@@ -183,8 +183,8 @@ impl ReportFlags {
         append_to_file(file, &format!("{line}\n"))
     }
 
-    /// Writes a partial grade to the Gradescope file, so that the points survive if the grader is
-    /// killed.
+    /// Writes a partial grade to the Gradescope file, so that the points survive if only this
+    /// process is killed, as for lack of memory.
     pub(crate) fn write_partial_grade(
         &self,
         grade: &results::GradeDocument,

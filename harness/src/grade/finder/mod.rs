@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 use workloads::suite::{Item, ItemKind, PathMatch, Suite};
 use workloads::{Workload, resolve_workload};
 
+use super::deadline::{Deadline, within};
 use super::probe::{ProbeOutcome, ProbeResult, Prober, subcommands};
 use crate::prepare::build::wall_limit_of_command;
 use crate::prepare::{
@@ -48,6 +49,8 @@ pub(crate) struct Finder<'a> {
     options: &'a BuildOptions,
     /// The user's arguments for every program.
     args: &'a [String],
+    /// The end of the time for all builds, probes and items.
+    pub(super) deadline: Option<Deadline>,
     candidates: Candidates,
     /// The builds, by entry point.
     built: BTreeMap<PathBuf, Result<Program, PrepareError>>,
@@ -67,6 +70,7 @@ impl<'a> Finder<'a> {
             workspace,
             options,
             args,
+            deadline: None,
             candidates: workspace.candidates(options),
             built: BTreeMap::new(),
             probed: BTreeMap::new(),
@@ -393,7 +397,10 @@ impl<'a> Finder<'a> {
     /// Builds a program, or returns the result of its earlier build.
     pub(super) async fn build(&mut self, recipe: &Recipe) -> Result<Program, PrepareError> {
         if !self.built.contains_key(&recipe.entry) {
-            let result = self.workspace.build(recipe, self.options).await;
+            let build = Box::pin(self.workspace.build(recipe, self.options));
+            let result = within(Deadline::next_turn(self.deadline), build)
+                .await
+                .flatten();
             self.built.insert(recipe.entry.clone(), result);
         }
         let mut program = self.built[&recipe.entry].clone()?;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use workloads::suite::ItemKind;
 
-use crate::grade::GradeRequest;
+use crate::grade::{Deadline, GradeRequest};
 use crate::prepare::{BuildOptions, PrepareError, PrepareErrorKind};
 use crate::supervisor::cancellation::RunLimits;
 
@@ -49,10 +49,14 @@ impl TimeBudget {
         self.spent + self.started_at.elapsed() > self.limit
     }
 
-    /// Returns the time at which the budget is used up, unless that is too far away to represent.
-    pub(super) fn deadline(&self) -> Option<Instant> {
-        self.started_at
-            .checked_add(self.limit.saturating_sub(self.spent))
+    /// Returns the time at which the budget or the `turn` is used up, unless that is too far away
+    /// to represent.
+    pub(super) fn deadline(&self, turn: Option<Deadline>) -> Option<Instant> {
+        let mut length = self.limit.saturating_sub(self.spent);
+        if let Some(turn) = turn {
+            length = length.min(self.started_at.elapsed() + turn.remaining());
+        }
+        self.started_at.checked_add(length)
     }
 
     /// Returns the reason for skipping the remaining work. A busy machine may be its cause.

@@ -29,6 +29,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use workloads::suite::Suite;
 
+use super::deadline::within;
 use super::{GradeRequest, GradeTarget, StepOutcome, SuiteSource, grade, unprepared_grade};
 use crate::error::FatalError;
 use crate::os;
@@ -183,9 +184,14 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
     ) -> Result<Result<Prepared, PrepareError>, FatalError> {
         let limits = stop.limits;
         let preparation = async {
-            let prepared = P::prepare(self, suite, limits, settings);
+            // A later attempt has its builds, and must not lose the items that are settled.
+            let deadline = self.target.deadline.filter(|_| self.steps.is_empty());
+            let prepared = within(
+                deadline,
+                Box::pin(P::prepare(self, suite, limits, settings)),
+            );
             let prepared = tokio::time::timeout(budget.limit, prepared).await;
-            let prepared = prepared.unwrap_or_else(|_| Err(budget.to_error()))?;
+            let prepared = prepared.unwrap_or_else(|_| Err(budget.to_error()))??;
             if self.trust == Trust::Submission {
                 isolation::wait_for_network(&prepared.request).await?;
             }
@@ -222,7 +228,7 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
             return unprepared_grade(suite, &error);
         }
         if self.target.shrinks {
-            shrinking::shrink_failures(&mut document, &mut observer, executor);
+            shrinking::shrink_failures(&mut document, &mut observer, request.deadline, executor);
         }
         document
     }

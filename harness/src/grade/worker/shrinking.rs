@@ -14,7 +14,7 @@ use results::run_dir::CANDIDATE_DIR;
 use super::notices::NoticeSender;
 use super::{GradeNotice, Subject};
 use crate::grade::points::nested_note;
-use crate::grade::{GradeObserver, SuiteSource};
+use crate::grade::{Deadline, GradeObserver, SuiteSource};
 use crate::program::Program;
 use crate::rerun::shrink::quick::{Budget, estimate_search, shrink_failure};
 use crate::workers::Executor;
@@ -34,6 +34,7 @@ struct Failure {
 pub(super) fn shrink_failures<S: SuiteSource, P: Subject>(
     grade: &mut GradeDocument,
     observer: &mut NoticeSender<'_, S, P>,
+    deadline: Option<Deadline>,
     executor: &mut Executor,
 ) {
     // Without namespaces, a hidden item can leave its tests for a later run to show, if only in the
@@ -45,7 +46,7 @@ pub(super) fn shrink_failures<S: SuiteSource, P: Subject>(
 
     let mut budget = Budget {
         work: WORK_PER_GRADE,
-        deadline: observer.budget.deadline(),
+        deadline: observer.budget.deadline(Deadline::next_turn(deadline)),
     };
     let failures = find_failures(grade, &observer.failed_programs, &budget);
     if !failures.is_empty() {
