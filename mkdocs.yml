@@ -72,6 +72,7 @@ nav:
       - reference/protocol.md
       - reference/services.md
       - reference/programs.md
+      - reference/classes.md
       - reference/test-commands.md
       - reference/formats.md
       - reference/histories.md

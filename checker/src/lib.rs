@@ -42,6 +42,7 @@ pub mod report;
 #[cfg(any(test, feature = "testing"))]
 #[doc(hidden)]
 pub mod testing;
+pub mod text;
 mod txn;
 
 pub use budget::{Budget, Exhausted};

@@ -146,7 +146,8 @@ pub fn read_class_file(dir: &Path) -> Result<ClassDocument, RunDirError> {
     read_document(&dir.join(CLASS_FILE))
 }
 
-fn resolve_submission_dir(
+/// Like [`submission_dir`], but fails if a link leads out of `class_dir`.
+pub fn resolve_submission_dir(
     class_dir: &Path,
     submission: &Submission,
 ) -> Result<PathBuf, RunDirError> {

@@ -115,6 +115,23 @@ pub(crate) fn is_invisible(c: char) -> bool {
         )
 }
 
+/// Returns whether a spreadsheet may evaluate `cell`.
+#[must_use]
+pub fn is_formula(cell: &str) -> bool {
+    cell.trim_start_matches([' ', '\t', '"'])
+        .starts_with(['=', '+', '-', '@'])
+}
+
+/// Keeps `cell` as text in a spreadsheet, which prevents CSV injection.
+#[must_use]
+pub fn escape_formula(cell: &str) -> String {
+    if is_formula(cell) {
+        format!("'{}", escape_control(cell))
+    } else {
+        escape_control(cell).into_owned()
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

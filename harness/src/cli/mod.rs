@@ -130,7 +130,7 @@ fn init_sandbox(command: &Command, output: &output::Output) -> Result<Settings, 
 fn record_outputs(command: &Command) {
     let mut files = match command {
         Command::Test(args) => args.program.reports.files(),
-        Command::Grade(args) => args.program.reports.files(),
+        Command::Grade(args) => [args.program.reports.files(), args.lms.outputs()].concat(),
         Command::Campaign(args) => args.reports.files(),
         Command::Replay(_) | Command::Shrink(_) | Command::Report(_) | Command::Log(_) => {
             Vec::new()

@@ -19,8 +19,8 @@ const COMMANDS_WITH_LATEST: [&str; 5] = ["debug", "log", "replay", "report", "sh
 /// The IDs of the arguments that name their results.
 const RESULT_ARGS: [&str; 3] = ["results", "run", "runs"];
 /// The inputs that may be in the directory of `--out`. A merge adds to an earlier one, and the
-/// overrides are a file of the user that no program reads.
-const INPUTS_IN_OUT: [&str; 2] = ["merge", "overrides"];
+/// others are files of the user that no program reads.
+const INPUTS_IN_OUT: [&str; 3] = ["merge", "overrides", "roster"];
 
 /// A path on the command line.
 struct NamedPath<'a> {

@@ -9,8 +9,9 @@ use results::document::{
     DeterminismLevel, GradeDocument, ItemCause, ItemResult, Mismatch, StopReason,
 };
 use workloads::suite::transcript::{TranscriptResult, render_side_by_side};
-use workloads::suite::{Item, Suite, transcript};
+use workloads::suite::{Item, ItemKind, Suite, transcript};
 
+use super::GradeRequest;
 use crate::prepare::PrepareError;
 use crate::program::diagnose::CrashInfo;
 use crate::run::transcript::{Termination, TranscriptRun};
@@ -297,10 +298,51 @@ fn unknown_run_note(run: &VerdictDocument) -> String {
 /// run earns all of them.
 fn partial_credit(item: &Item, run: &VerdictDocument) -> u32 {
     let (points, max_points) = Score::total(&run.checks);
-    let share = (u64::from(item.points) * u64::from(points) / u64::from(max_points.max(1))) as u32;
     match run.verdict {
         Verdict::Valid => item.points,
-        _ => share.min(item.points.saturating_sub(1)),
+        _ => share(item, points, max_points).min(item.points.saturating_sub(1)),
+    }
+}
+
+/// Returns the points of `item` for `points` out of `max_points`, rounded down.
+fn share(item: &Item, points: u32, max_points: u32) -> u32 {
+    let share = u64::from(item.points) * u64::from(points) / u64::from(max_points.max(1));
+    u32::try_from(share).unwrap_or(item.points)
+}
+
+/// Gives finished `results` the points that they would earn with the weights of `request`.
+pub(super) fn reweigh(results: &mut [ItemResult], request: &GradeRequest) {
+    for result in results {
+        let Some(item) = request.suite.items.iter().find(|item| item.id == result.id) else {
+            continue;
+        };
+        if let Some(nested) = request.sub_suites.get(&item.id) {
+            reweigh(&mut result.items, nested);
+        } else if result.max_points == item.points {
+            continue;
+        }
+
+        let inner = || result.items.iter();
+        result.max_points = item.points;
+        result.points = match &item.kind {
+            _ if result.verdict == Verdict::Valid => item.points,
+            _ if item.is_sub_suite() => share(
+                item,
+                inner().map(|inner| inner.points).sum(),
+                inner().map(|inner| inner.max_points).sum(),
+            ),
+            ItemKind::Run(run) if run.expect == Verdict::Valid => {
+                let failed = result
+                    .runs
+                    .iter()
+                    .filter(|run| run.verdict != Verdict::Valid);
+                failed
+                    .map(|run| partial_credit(item, run))
+                    .min()
+                    .unwrap_or(0)
+            }
+            _ => 0,
+        };
     }
 }
 
@@ -316,8 +358,6 @@ pub(super) fn nested_note(failed: &ItemResult, items: &[ItemResult]) -> String {
 /// Scores a nested suite in proportion to its own points, and copies the evidence from its first
 /// failure.
 pub(super) fn score_sub_suite(item: &Item, grade: &GradeDocument) -> ItemResult {
-    let share =
-        u64::from(item.points) * u64::from(grade.points) / u64::from(grade.max_points.max(1));
     let mut result = base_result(item, grade.verdict);
 
     let first_failure = grade
@@ -330,7 +370,7 @@ pub(super) fn score_sub_suite(item: &Item, grade: &GradeDocument) -> ItemResult 
             None => nested_note(failed, &grade.items),
         };
         result = ItemResult {
-            points: u32::try_from(share).unwrap_or(item.points),
+            points: share(item, grade.points, grade.max_points),
             note,
             mismatches: failed.mismatches.clone(),
             requests: failed.requests.clone(),

@@ -220,6 +220,7 @@ fn grade_small_suite(stopped: bool) -> (GradeDocument, RecordingObserver) {
         dir: dir.path().join("grade"),
         replay: "again".to_owned(),
         verify: false,
+        deadline: None,
     };
 
     let runtime = tokio::runtime::Builder::new_current_thread()

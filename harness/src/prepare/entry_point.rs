@@ -324,7 +324,8 @@ fn words(name: &str) -> Vec<String> {
 pub(super) fn no_program_error(project: &Project) -> PrepareError {
     let message = match &project.unsupported {
         Some(file) => format!(
-            "no program found: {} is in a language that is not built automatically",
+            "no program found: {} is in a language that is not built automatically. It needs \
+             --build and --program, or a `#!` line with an installed interpreter",
             file.display()
         ),
         None => "no program found: expected an executable, or source files in Python, \

@@ -84,8 +84,8 @@ pub(crate) use recipe::OUTPUT_DIR;
 pub use recipe::Recipe;
 pub(crate) use roles::top_level_names;
 pub(crate) use test_control::{CourseTests, TestControl};
-pub(crate) use upload::compiled_sources;
 pub use upload::{Upload, decode_name};
+pub(crate) use upload::{compiled_sources, hash_contents};
 pub use workspace::Workspace;
 
 /// Returns whether the user named a directory or an archive.

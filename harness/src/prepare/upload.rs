@@ -10,8 +10,9 @@ use walkdir::{DirEntry, WalkDir};
 
 use super::is_archive;
 use super::language::{Language, has_extension};
+use crate::program::Settings;
 use crate::program::files::classify_walked;
-use crate::program::fingerprint::{Fingerprint, Selection};
+use crate::program::fingerprint::{Fingerprint, ReadBudget, Selection, hash_file};
 
 /// Maximum total size of a submission's files, after unpacking.
 pub(super) const MAX_BYTES: u64 = 512 << 20;
@@ -66,6 +67,29 @@ impl Upload {
             fingerprint.add_all_toolchains();
         }
     }
+}
+
+/// Returns a hash of the names and contents of the files in `uploads`. Unlike a fingerprint, it is
+/// the same on every machine and in every version.
+pub(crate) fn hash_contents(uploads: &[Upload], settings: &Settings) -> String {
+    let mut budget = ReadBudget::new(settings);
+    let mut hasher = blake3::Hasher::new();
+    for upload in uploads {
+        for entry in walk(upload.path()).take(MAX_ENTRIES).flatten() {
+            if !entry.file_type().is_file() {
+                continue;
+            }
+            let name = match entry.path().strip_prefix(upload.path()) {
+                Ok(relative) if entry.depth() > 0 => relative.as_os_str().as_bytes(),
+                _ => upload.name.as_bytes(),
+            };
+            hasher.update(blake3::hash(name).as_bytes());
+            if let Ok(hash) = hash_file(entry.path(), &mut budget, settings) {
+                hasher.update(hash.as_bytes());
+            }
+        }
+    }
+    format!("blake3:{}", hasher.finalize())
 }
 
 /// Converts a file name to a string. A name that is not UTF-8 is read as Latin-1.

@@ -186,7 +186,7 @@ fn assert_survives_faults(args: &str, verdicts: &[&str]) {
 #[test]
 fn correct_program_never_fails() {
     assert_survives_faults(
-        &format!("{TEST_ARGS} --bin class/correct/run.sh"),
+        &format!("{TEST_ARGS} --bin class/correct/main.sh"),
         &["valid"],
     );
 }
@@ -202,7 +202,7 @@ fn correct_project_never_fails_in_real_time() {
 #[test]
 fn broken_program_never_passes() {
     assert_survives_faults(
-        &format!("{TEST_ARGS} --bin class/broken/run.sh"),
+        &format!("{TEST_ARGS} --bin class/broken/main.sh"),
         &["invalid"],
     );
 }

@@ -14,6 +14,7 @@ fn thirty_submissions_get_expected_points() {
     env.assert_succeeds("pip3 install --quiet --no-index --target tools dist/splitbrain-*.whl");
     env.assert_prints("tools/bin/splitbrain --version", 0, "splitbrain ...");
 
+    env.assert_succeeds("$FIXTURES/class/download");
     env.check_doc_page("how-to/grade-a-class.md");
 
     assert_eq!(
@@ -130,11 +131,7 @@ fn every_submitted_file_is_accounted_for() {
             "no-program",
             ["al_12345_6001_a", "al_12345_6002_b"]
         ],
-        [
-            "bo_12346",
-            "unreadable",
-            ["bo_12346_6003_a", "bo_12346_6004_a-1"]
-        ],
+        ["bo_12346", "no-program", ["bo_12346_6004_a-1"]],
         ["echo_20260301_0915_a", "no-program", null],
         ["echo_20260301_1740_b", "no-program", null],
         ["echo_20260301_1741_c", "no-program", null],
@@ -143,5 +140,48 @@ fn every_submitted_file_is_accounted_for() {
         ["twice", "unreadable", null],
     ]);
     assert_eq!(rows, expected);
-    assert_eq!(class["ignored"], json!([".hidden"]));
+    assert_eq!(class["ignored"], json!([".hidden", "bo_12346_6003_a"]));
+}
+
+/// Returns a suite with an item of 5 points for each workload.
+fn suite_of(workloads: [&str; 2], time_limit_s: u32) -> String {
+    let mut suite = "suite = { name = 's', title = 't' }\n".to_owned();
+    for (number, workload) in workloads.iter().enumerate() {
+        suite += &format!(
+            "[[item]]\nid = '{workload}-{number}'\npoints = 5\nkind = 'run'\nworkload = '{workload}'\n\
+             node_count = 1\ntime_limit = {time_limit_s}\n"
+        );
+    }
+    suite
+}
+
+#[test]
+fn hung_build_costs_only_its_own_points_on_gradescope() {
+    let env = require!(TestEnv::with_tools(&["make", "cc"]));
+    env.write("source/suite.toml", &suite_of(["unique-ids", "echo"], 1));
+    env.write(
+        "submission/unique-ids/Makefile",
+        "node: main.c\n\tsleep 3600",
+    );
+    env.write("submission/unique-ids/main.c", "int main() {}");
+    env.write("submission/echo/main.py", super::submissions::ECHO);
+
+    let script = "mkdir results
+        AUTOGRADER=$PWD DEADLINE=40 $ROOT/integrations/gradescope/run_autograder >/dev/null
+        cat results/results.json";
+
+    env.assert_prints(script, 0, "\"score\": 5, ... its share of the time");
+}
+
+#[test]
+fn every_item_gets_a_turn_before_the_deadline() {
+    let env = require!(TestEnv::new());
+    env.write("s.toml", &suite_of(["echo"; 2], 3600));
+
+    let grade = env.run_json("grade s.toml --time real --deadline 2 --bin splitbrain -- node echo");
+
+    for item in grade["items"].as_array().expect("items") {
+        let note = item["note"].as_str().expect("a note");
+        assert!(note.contains("its share of the time"), "{item}");
+    }
 }

@@ -56,16 +56,29 @@ fn grade_class(env: &TestEnv, flags: &str) -> Vec<String> {
 }
 
 #[test]
-fn solution_of_a_similar_workload_is_not_an_attempt() {
+fn zero_needs_a_program_that_is_certainly_the_answer() {
     let env = require!(TestEnv::new());
-    let set = BROADCAST
-        .replace("messages", "value")
-        .replace(r#"b["message"]"#, r#"b.get("element")"#)
-        .replace("broadcast", "add")
-        .replace(": seen}", ": list(set(seen))} # add_ok");
-    write_repository(&env, "class/ada", &[("echo.py", ECHO), ("4.py", &set)]);
+    let crashing = ECHO.replace("b.get(\"echo\")", "b[\"type\"] == \"echo\" and 1 / 0");
+    let launcher = "#!/bin/sh\nexec python3 \"$(dirname \"$0\")/app.py\" --serve";
+    let needs_flag = format!("import sys\nassert sys.argv[1] == '--serve'\n{ECHO}");
+    let repositories: [&[_]; 5] = [
+        &[("broadcast.py", BROADCAST), ("1.py", &crashing)],
+        &[("broadcast.py", BROADCAST), ("server.py", &crashing)],
+        &[
+            ("bin/main.dart", ""),
+            ("scripts/results.sh", "#!/bin/sh\nls"),
+        ],
+        &[("app.py", &needs_flag), ("start.sh", launcher)],
+        &[("echo.py.txt", ECHO)],
+    ];
+    for (number, files) in repositories.iter().enumerate() {
+        write_repository(&env, &format!("class/{number}"), files);
+    }
 
-    assert_eq!(grade_class(&env, "--item 4"), ["echo.py, not-attempted"]);
+    let rows = grade_class(&env, "--csv p.csv");
+
+    let points = env.stdout("cut -d, -f2 p.csv | paste -sd,");
+    assert_eq!(points, "points,0,,,5,5\n", "{rows:?}");
 }
 
 #[test]
@@ -130,7 +143,7 @@ else:
         &[
             ("uuid/main.c", "int main() { x }"),
             ("3a/main.py", "import lib"),
-            ("3a/lib.py", &format!("{BROADCAST}'echo'")),
+            ("3a/lib.py", BROADCAST),
         ],
     ];
     for (number, files) in repositories.iter().enumerate() {
@@ -147,7 +160,7 @@ else:
     ];
     assert_eq!(rows[..4], expected);
     assert!(rows[4].starts_with("1.py, 3.py "), "{}", rows[4]);
-    assert_eq!(rows[5], "not-attempted, 3a/main.py");
+    assert_eq!(rows[5], "ambiguous-program, 3a/main.py");
     assert_eq!(
         env.stdout("cut -d, -f2 p.csv | paste -sd,"),
         "points,10,10,10,5,5,5\n"
@@ -161,24 +174,15 @@ fn program_that_may_need_a_setting_is_not_graded_until_it_is_named() {
         format!("import sys\nif '--mode' not in sys.argv: sys.exit('no mode')\n{BROADCAST}");
     let needs_variable =
         format!("import os\nif 'MODE' not in os.environ: exit(exec({IDLE:?}))\n{BROADCAST}");
-    let unrelated_tool = "import sys\nprint(len(sys.stdin.read(int(sys.argv[2]))))";
-    for (name, text) in [
-        ("flag", &*needs_flag),
-        ("tool", unrelated_tool),
-        ("variable", &needs_variable),
-    ] {
+    for (name, text) in [("flag", &*needs_flag), ("variable", &needs_variable)] {
         let files = [("echo.py", ECHO), ("server.py", text)];
         write_repository(&env, &format!("class/{name}"), &files);
     }
 
     let class = env.run_json("grade gossip-glomers --item 3a --item 1 --all class");
 
-    let grades = [0, 1, 2].map(|index| &class["submissions"][index]["grade"]);
-    let doubtful = "echo.py, ambiguous-program";
-    assert_eq!(
-        grades.map(describe),
-        [doubtful, "echo.py, not-attempted", doubtful]
-    );
+    let grades = [0, 1].map(|index| &class["submissions"][index]["grade"]);
+    assert_eq!(grades.map(describe), ["echo.py, ambiguous-program"; 2]);
     let note = grades[0]["items"][1]["note"].as_str().expect("a note");
     assert!(note.contains("no mode"), "{note}");
 
@@ -186,24 +190,10 @@ fn program_that_may_need_a_setting_is_not_graded_until_it_is_named() {
     assert!(note.contains(line), "{note}");
 
     env.write("fix.toml", &format!("[flag]\n{line}\nargs = ['--mode']"));
-    env.assert_succeeds("rm -r class/tool class/variable");
+    env.assert_succeeds("rm -r class/variable");
     assert_eq!(
         grade_class(&env, "--item 3a --overrides fix.toml"),
         ["echo.py, server.py"]
-    );
-}
-
-#[test]
-fn broken_program_of_another_item_is_in_doubt_only_if_it_mentions_the_requests() {
-    let env = require!(TestEnv::new());
-    for (name, text) in [("both", "1 / 0 # echo_ok"), ("one", "1 / 0")] {
-        let files = [("3a/main.py", text), ("3d/main.py", "1 / 0")];
-        write_repository(&env, &format!("class/{name}"), &files);
-    }
-
-    assert_eq!(
-        grade_class(&env, ""),
-        ["ambiguous-program", "not-attempted"]
     );
 }
 
@@ -217,11 +207,7 @@ fn program_with_a_shared_library_is_in_doubt_unless_it_belongs_to_another_item()
         ("unknown", "server.py", &broken),
         ("working", "server.py", &working),
     ] {
-        let files = [
-            (path, text.as_str()),
-            ("echo.py", ECHO),
-            ("library.py", "TYPES = ['generate']"),
-        ];
+        let files = [(path, text.as_str()), ("echo.py", ECHO), ("library.py", "")];
         write_repository(&env, &format!("class/{name}"), &files);
     }
 
@@ -247,7 +233,7 @@ fn lint_does_not_fail_a_rust_build() {
     write_repository(&env, "package", &files);
     env.write("single/main.rs", main);
 
-    let grade = "splitbrain grade gossip-glomers --item 1 --bin";
+    let grade = "splitbrain grade gossip-glomers --item 1 --program '**/main.rs' --bin";
     env.assert_prints(&format!("{grade} single"), 1, "exited with code 42");
     env.assert_prints(&format!("{grade} package"), 1, "exited with code 43");
 }
@@ -271,32 +257,25 @@ fn compile_error_in_a_dependency_is_not_graded() {
 }
 
 #[test]
-fn only_program_is_in_doubt_after_a_usage_error_but_not_after_a_crash() {
+fn program_that_does_not_start_fails_only_if_it_is_named() {
     let env = require!(TestEnv::new());
-    for (name, start) in [("crash", "1 / 0"), ("usage", "exit('usage: --mode MODE')")] {
-        let text = format!("{start}\n{ECHO}# echo_ok");
-        env.write(&format!("class/{name}/server.py"), &text);
+    for name in ["echo", "main"] {
+        env.write(
+            &format!("class/{name}-c/{name}.c"),
+            "int main(void) { oops }",
+        );
     }
-    let other_mode = IDLE.replace("sys.stdin.read()", "input(); exit('no handler') # echo_ok");
-    env.write("class/wrong-mode/server.py", &other_mode);
-
-    let rows = grade_class(&env, "");
-
-    assert!(rows[0].starts_with("server.py "), "{}", rows[0]);
-    assert_eq!(rows[1..], ["ambiguous-program"; 2]);
-}
-
-#[test]
-fn failed_build_is_in_doubt_next_to_sources_in_another_language() {
-    let env = require!(TestEnv::new());
-    let broken = ("main.c", "int main(void) { oops }");
-    write_repository(&env, "class/alone", &[broken]);
-    write_repository(&env, "class/mixed", &[broken, ("echo.ts", "")]);
-
-    assert_eq!(
-        grade_class(&env, ""),
-        ["main.c build-failed", "ambiguous-program"]
+    env.write(
+        "class/usage/server.py",
+        "import sys; sys.stdin; exit('usage: --mode MODE')",
     );
+
+    let expected = [
+        "echo.c build-failed",
+        "ambiguous-program",
+        "ambiguous-program",
+    ];
+    assert_eq!(grade_class(&env, ""), expected);
 }
 
 #[test]
@@ -324,11 +303,13 @@ fn script_for_an_unknown_interpreter_fails_only_once_it_has_started() {
         let script = format!("#!/usr/bin/env -S {interpreter} run\n{code}");
         env.write(&format!("class/{student}/echo.py"), &script);
     }
+    let script = format!("#!/usr/bin/env -S snake run\n{needs_snake}");
+    env.write("class/typed/echo.ts", &script);
     env.assert_succeeds("chmod +x bin/snake class/*/echo.py");
 
     let class = env.run_json("grade gossip-glomers --item 1 --all class");
-    let verdicts = [0, 1, 2, 3].map(|index| &class["submissions"][index]["grade"]["verdict"]);
-    assert_eq!(verdicts, ["unknown", "invalid", "valid", "valid"]);
+    let verdicts = [0, 1, 2, 3, 4].map(|index| &class["submissions"][index]["grade"]["verdict"]);
+    assert_eq!(verdicts, ["unknown", "invalid", "valid", "valid", "valid"]);
 }
 
 #[test]
@@ -349,11 +330,10 @@ fn class_lists_the_items_that_pass_only_by_leniency() {
 #[test]
 fn programs_that_came_with_the_course_earn_no_points() {
     let env = require!(TestEnv::new());
-    let echo = format!("{ECHO}\n# echo_ok");
     let runner = "print('maelstrom test -w', 'broadcast')";
     let repositories: [&[_]; 5] = [
         &[
-            ("src/main.py", &*echo),
+            ("src/main.py", ECHO),
             ("demo/python/broadcast.py", BROADCAST),
             ("demo/python/echo.py", ECHO),
         ],
@@ -447,17 +427,17 @@ fn python_project_gets_its_packages_or_is_not_graded() {
         write_repository(
             &env,
             &format!("class/{number}"),
-            &[("main.py", "import answer"), manifest],
+            &[("echo.py", "import answer"), manifest],
         );
     }
     let too_new = ("pyproject.toml", "project.requires-python = '>=3.99'");
-    write_repository(&env, "class/3", &[("main.py", "new syntax"), too_new]);
+    write_repository(&env, "class/3", &[("echo.py", "new syntax"), too_new]);
     env.assert_succeeds("cd wheel && python3 -m zipfile -c ../class/0/answer-1-py3-none-any.whl *");
 
-    let excused = "main.py machine-or-program";
+    let excused = "echo.py machine-or-program";
     assert_eq!(
         grade_class(&env, ""),
-        ["main.py", excused, excused, excused]
+        ["echo.py", excused, excused, excused]
     );
 }
 

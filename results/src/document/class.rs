@@ -32,8 +32,11 @@ pub struct ClassDocument {
     /// The names of the submissions that other shards grade.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub other_shards: Vec<String>,
-    /// The submissions, sorted by name.
+    /// The submissions, sorted by their labels. With a roster, also the students who have none.
     pub submissions: Vec<Submission>,
+    /// The hashes of the gradebooks that were written for this class, and may be replaced.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub gradebooks: Vec<String>,
     /// The entries of the submissions directory that belong to no submission, such as hidden files.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub ignored: Vec<String>,
@@ -42,13 +45,39 @@ pub struct ClassDocument {
 /// The files of one student, and their grade.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Submission {
-    /// The name of the submission's file or directory.
+    /// The name of the submission's file or directory, or the part of it that names the student.
     pub name: String,
-    /// The entries of the submissions directory that were combined, if there are several.
+    /// The entries of the submissions directory that it consists of, unless that is just `name`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub merged: Vec<String>,
+    /// Its author in the roster, or the members of a group.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub students: Vec<Student>,
+    /// Whether the learning management system has marked it as late.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_late: bool,
     /// The submission's grade. It lists every item, even if none could be run.
     pub grade: GradeDocument,
+}
+
+/// A student of the roster.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Student {
+    /// The ID by which files are matched.
+    pub id: String,
+    /// The name, which anonymous grading leaves empty.
+    pub name: String,
+}
+
+impl Student {
+    /// Returns the label of the submission `name`, whose authors are `students`.
+    #[must_use]
+    pub fn label(students: &[Self], name: &str) -> String {
+        match students {
+            [student] if !student.name.is_empty() => format!("{} ({})", student.name, student.id),
+            _ => name.to_owned(),
+        }
+    }
 }
 
 /// The submissions whose first failure is the same item, for the same kind of reason.
@@ -69,11 +98,7 @@ impl ClassDocument {
     /// Returns the combined verdict of all submissions.
     #[must_use]
     pub fn verdict(&self) -> Verdict {
-        Verdict::merge(
-            self.submissions
-                .iter()
-                .map(|submission| submission.grade.verdict),
-        )
+        Verdict::merge(self.submitted().map(|submission| submission.grade.verdict))
     }
 
     /// Returns the IDs of the suite's top-level items.
@@ -105,17 +130,30 @@ impl ClassDocument {
             .filter(|submission| submission.grade.score().is_some())
     }
 
-    /// Returns the submissions that have no score.
-    pub fn not_graded(&self) -> impl Iterator<Item = &Submission> + Clone {
+    /// Returns the rows of the students who have handed something in.
+    fn submitted(&self) -> impl Iterator<Item = &Submission> + Clone {
         self.submissions
             .iter()
+            .filter(|submission| !submission.is_missing())
+    }
+
+    /// Returns whether the submissions were matched with a roster.
+    #[must_use]
+    pub fn has_roster(&self) -> bool {
+        let mut submissions = self.submissions.iter();
+        submissions.any(|submission| !submission.students.is_empty())
+    }
+
+    /// Returns the submissions that have no score.
+    pub fn not_graded(&self) -> impl Iterator<Item = &Submission> + Clone {
+        self.submitted()
             .filter(|submission| submission.grade.score().is_none())
     }
 
     /// Returns a summary with the number of passing submissions and the median score.
     #[must_use]
     pub fn summary(&self) -> String {
-        let total = self.submissions.len();
+        let total = self.submitted().count();
         let passed = self
             .submissions
             .iter()
@@ -129,16 +167,20 @@ impl ClassDocument {
             let median = f64::midpoint(lower.into(), upper.into());
             text += &format!(" Median score: {median}.");
         }
-        if scores.len() < total {
-            text += &format!(" Not graded: {}.", total - scores.len());
+        let not_graded = self.not_graded().count();
+        if not_graded > 0 {
+            text += &format!(" Not graded: {not_graded}.");
         }
 
         let partly_graded = self
             .graded()
-            .filter(|submission| !submission.undecided_items().is_empty())
+            .filter(|submission| !submission.grade.undecided_items().is_empty())
             .count();
         if partly_graded > 0 {
             text += &format!(" Partly graded: {partly_graded}.");
+        }
+        if total < self.submissions.len() {
+            text += &format!(" Not submitted: {}.", self.submissions.len() - total);
         }
         text
     }
@@ -147,8 +189,9 @@ impl ClassDocument {
     #[must_use]
     pub fn roster_notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
-        for Submission { name, merged, .. } in &self.submissions {
-            if !merged.is_empty() {
+        for submission in &self.submissions {
+            let Submission { name, merged, .. } = submission;
+            if merged.len() > 1 && submission.students.is_empty() {
                 notes.push(format!(
                     "Warning: merged {} into the submission {name}. If they are from different \
                      students, rename them.",
@@ -201,8 +244,8 @@ impl ClassDocument {
     /// Groups the submissions that have undecided items by what the teacher can do about it.
     pub(crate) fn undecided_by_remedy(&self) -> BTreeMap<&'static str, Vec<&Submission>> {
         let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for submission in &self.submissions {
-            if let Some(item) = submission.undecided_items().first() {
+        for submission in self.submitted() {
+            if let Some(item) = submission.grade.undecided_items().first() {
                 groups
                     .entry(item.cause.remedy())
                     .or_default()
@@ -214,6 +257,19 @@ impl ClassDocument {
 }
 
 impl Submission {
+    /// Returns the name and the ID of the student, or else the name of the submission.
+    #[must_use]
+    pub fn label(&self) -> String {
+        Student::label(&self.students, &self.name)
+    }
+
+    /// Returns whether this is the row of a student who has submitted nothing.
+    #[must_use]
+    pub fn is_missing(&self) -> bool {
+        let first = self.grade.items.first();
+        first.is_some_and(|item| item.cause == ItemCause::NotSubmitted)
+    }
+
     /// Returns the name of the directory that holds the results of this submission. Characters that
     /// are special in paths, class paths or placeholders are percent-encoded.
     #[must_use]
@@ -240,13 +296,35 @@ impl Submission {
     #[must_use]
     pub fn is_finished(&self) -> bool {
         let is_decided = self.grade.verdict != Verdict::Unknown && !self.grade.has_pending_items();
-        !self.grade.inputs_hash.is_empty() || is_decided
+        !self.grade.inputs_hash.is_empty() || is_decided || self.is_missing()
+    }
+
+    /// Returns the note of its row: whether it was late or adjusted, and its first failure.
+    #[must_use]
+    pub fn note(&self) -> String {
+        let mut parts = Vec::new();
+        if self.is_late {
+            parts.push("late".to_owned());
+        }
+        match &self.grade.adjustment {
+            Some(adjustment) if adjustment.is_outdated => {
+                parts.push("changed since it was adjusted".to_owned());
+            }
+            Some(_) => parts.push("adjusted".to_owned()),
+            None => {}
+        }
+        parts.push(self.first_failure());
+        parts.retain(|part| !part.is_empty());
+        parts.join("; ")
     }
 
     /// Describes the first failure, or the reason why the submission was not graded. Returns an
     /// empty string if every item passed.
     #[must_use]
     pub fn first_failure(&self) -> String {
+        if self.is_missing() {
+            return "not submitted".to_owned();
+        }
         if let Some(reason) = self.describe_undecided_items() {
             return reason;
         }
@@ -263,7 +341,7 @@ impl Submission {
 
     /// Names the items that were not graded, if there are any, and the reason for the first one.
     fn describe_undecided_items(&self) -> Option<String> {
-        let items = self.undecided_items();
+        let items = self.grade.undecided_items();
         let ItemResult { id, note, .. } = items.first()?;
         if self.grade.score().is_none() {
             return Some(format!("not graded: {note}"));
@@ -279,13 +357,6 @@ impl Submission {
 
     fn first_failed_item(&self) -> Option<&ItemResult> {
         first_failure(&self.grade.leaves())
-    }
-
-    /// Returns the leaf items whose verdict is unknown.
-    fn undecided_items(&self) -> Vec<&ItemResult> {
-        let mut items = self.grade.leaves();
-        items.retain(|item| item.verdict == Verdict::Unknown);
-        items
     }
 }
 
@@ -314,6 +385,8 @@ mod tests {
             let submission = Submission {
                 name: "ada".to_owned(),
                 merged: Vec::new(),
+                students: Vec::new(),
+                is_late: false,
                 grade: GradeDocument::new("suite", "", &[], items),
             };
             submission.first_failure()

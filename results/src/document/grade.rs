@@ -6,7 +6,7 @@ use checker::Verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{ItemCause, ItemResult, UncaughtError, VerdictDocument};
+use super::{Adjustment, ItemCause, ItemResult, UncaughtError, VerdictDocument};
 use crate::quote::shell_quote;
 
 /// The result of running a suite, as printed by `grade --format json`.
@@ -27,6 +27,9 @@ pub struct GradeDocument {
     pub points: u32,
     /// The maximum number of points.
     pub max_points: u32,
+    /// The points that the teacher has set. `points` includes them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub adjustment: Option<Adjustment>,
     /// The combined verdict of all items.
     pub verdict: Verdict,
     /// The command that repeats this grading.
@@ -68,6 +71,7 @@ impl GradeDocument {
             points: items.iter().map(|item| item.points).sum(),
             max_points: items.iter().map(|item| item.max_points).sum(),
             verdict: Verdict::merge(items.iter().map(|item| item.verdict)),
+            adjustment: None,
             rules: String::new(),
             replay: String::new(),
             student_args: None,
@@ -112,14 +116,6 @@ impl GradeDocument {
             .any(|item| item.cause == ItemCause::NotRun)
     }
 
-    /// Returns whether a problem of the machine kept any item from being decided.
-    #[must_use]
-    pub fn has_machine_failure(&self) -> bool {
-        self.leaves()
-            .iter()
-            .any(|item| item.cause == ItemCause::MachineFailed)
-    }
-
     /// Returns the items, with each nested suite replaced by its leaf items.
     pub(crate) fn leaves(&self) -> Vec<&ItemResult> {
         self.items.iter().flat_map(ItemResult::leaves).collect()
@@ -161,20 +157,34 @@ impl GradeDocument {
     /// failed, an item is pending, or none of the attempted items was decided.
     ///
     /// Any other undecided item only earns no points. A program can cause that on purpose, so it
-    /// must not affect the remaining items.
+    /// must not affect the remaining items. Points that the teacher has set are decided.
     #[must_use]
     pub fn score(&self) -> Option<u32> {
-        if self.has_machine_failure() || self.has_pending_items() {
+        let open = self.undecided_items();
+        let is_spoiled =
+            |item: &&ItemResult| matches!(item.cause, ItemCause::MachineFailed | ItemCause::NotRun);
+        if open.iter().any(is_spoiled) {
             return None;
         }
 
         let mut attempted = self.leaves();
         attempted.retain(|item| item.cause != ItemCause::NotAttempted);
-        let is_decided = attempted.is_empty()
-            || attempted
-                .iter()
-                .any(|item| item.verdict != Verdict::Unknown);
+        let is_decided = open.is_empty() || open.len() < attempted.len();
         is_decided.then_some(self.points)
+    }
+
+    /// Returns the leaf items whose verdict is unknown, unless the teacher has set their points.
+    #[must_use]
+    pub fn undecided_items(&self) -> Vec<&ItemResult> {
+        if self.set_total().is_some() {
+            return Vec::new();
+        }
+        self.items
+            .iter()
+            .filter(|item| !item.is_adjusted())
+            .flat_map(ItemResult::leaves)
+            .filter(|item| item.verdict == Verdict::Unknown)
+            .collect()
     }
 
     /// Returns whether any item must not be shown to students.
@@ -224,6 +234,7 @@ impl GradeDocument {
             confinement: self.confinement.clone(),
             start: self.start.clone(),
             rules: self.rules.clone(),
+            adjustment: self.adjustment.clone(),
             student_args: self.student_args.clone(),
             ..Self::new(&self.suite, &self.title, &self.bin, items.collect())
         }

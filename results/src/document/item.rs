@@ -20,6 +20,9 @@ pub struct ItemResult {
     pub verdict: Verdict,
     /// The points earned.
     pub points: u32,
+    /// If the teacher has set `points`, those that the program earned.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub earned_points: Option<u32>,
     /// The maximum number of points.
     pub max_points: u32,
     /// Whether the item checks so little that passing it is weak evidence of correctness.
@@ -82,6 +85,7 @@ impl ItemResult {
             } else {
                 0
             },
+            earned_points: None,
             max_points,
             program: String::new(),
             weak: false,
@@ -174,7 +178,12 @@ impl ItemResult {
 
     /// Returns the points earned, or `None` if the item is undecided.
     pub(crate) fn decided_points(&self) -> Option<u32> {
-        (self.verdict != Verdict::Unknown).then_some(self.points)
+        (self.verdict != Verdict::Unknown || self.is_adjusted()).then_some(self.points)
+    }
+
+    /// Returns whether the teacher has set the points.
+    pub(crate) fn is_adjusted(&self) -> bool {
+        self.earned_points.is_some()
     }
 
     /// Returns a label for the cause of the failure. It omits program-specific details, so it can

@@ -21,6 +21,8 @@ pub enum ItemCause {
     ResourceLimit,
     /// The submission has programs for other items, but none for this one.
     NotAttempted,
+    /// The roster has the student, but the class has no files of theirs.
+    NotSubmitted,
     /// The submission has no program at all.
     NoProgram,
     /// Several files could be the entry point.
@@ -84,8 +86,9 @@ impl ItemCause {
             Self::NotRun => {
                 "Run the same command again, with all items, or merge the missing shard."
             }
-            Self::None | Self::NotAttempted | Self::Other(_) => {
-                "Undecided items earn no points. The submission's page shows what happened."
+            Self::None | Self::NotAttempted | Self::NotSubmitted | Self::Other(_) => {
+                "The submission's page shows what happened. Undecided items earn no points, unless \
+                 you set them with `--overrides FILE`."
             }
         }
     }

@@ -2,6 +2,7 @@
 //!
 //! Field names are stable. `schemas/` holds the JSON Schemas generated from these types.
 
+mod adjustment;
 mod bounds;
 pub mod check;
 mod circumstances;
@@ -25,10 +26,11 @@ mod verdict;
 
 pub use checker::report::{LatencyMs, MessageCounts, OpCounts};
 
+pub use adjustment::Adjustment;
 pub use bounds::with_bounded_texts;
 pub use check::{CheckDocument, WitnessOp};
 pub use circumstances::{Circumstances, StopReason};
-pub use class::{ClassDocument, FailureGroup, Submission};
+pub use class::{ClassDocument, FailureGroup, Student, Submission};
 pub use conclusion::{Conclusion, SIMULATION_CHECK_NAME, conclude};
 pub use environment::{BuildInfo, CpuInfo, EnvironmentDocument, FileRole, ProgramFile};
 pub use evidence::{

@@ -24,6 +24,10 @@ pub enum Export {
     Dot,
     /// The log of events, which is appended to.
     Events,
+    /// An archive of the pages for students.
+    Feedback,
+    /// A roster with points. Only its class can tell whether it may be replaced.
+    Gradebook,
     /// Gradescope's `results.json`.
     Gradescope,
     /// A report.
@@ -39,16 +43,13 @@ pub enum Export {
 }
 
 impl Export {
+    /// The comment at the end of the zip file of [`Self::Feedback`].
+    pub const FEEDBACK_COMMENT: &'static str = "Feedback from Splitbrain";
+
     /// Fails if `path` is a file with anything but an earlier export in this format.
     pub fn check(self, path: &Path) -> Result<(), RunDirError> {
         let may_replace = || -> io::Result<bool> {
-            let Some(metadata) = find(path)? else {
-                return Ok(true);
-            };
-            if is_stream(path, &metadata) || metadata.len() == 0 {
-                return Ok(true);
-            }
-            self.is_format_of(File::open(path)?)
+            Ok(!has_contents(path)? || self.is_format_of(File::open(path)?)?)
         };
 
         if may_replace().map_err(RunDirError::create(path))? {
@@ -94,6 +95,15 @@ impl Export {
                 graph == "digraph {\n}\n" || graph.starts_with("digraph {\n    0 [ label = ")
             }
             Self::Events => first_line()?.contains(r#""event":""#),
+            Self::Feedback => {
+                let mut bytes = Vec::new();
+                let comment = Self::FEEDBACK_COMMENT;
+                let start = file.metadata()?.len().saturating_sub(comment.len() as u64);
+                (&file).seek(io::SeekFrom::Start(start))?;
+                (&file).read_to_end(&mut bytes)?;
+                bytes == comment.as_bytes()
+            }
+            Self::Gradebook => true,
             // Many autograders first write a result of their own, in case the grader dies.
             Self::Gradescope => {
                 let text = head()?;
@@ -128,6 +138,8 @@ impl Export {
             Self::Csv => "a CSV table",
             Self::Dot => "a graph",
             Self::Events => "an event log",
+            Self::Feedback => "an archive of feedback",
+            Self::Gradebook => "a gradebook",
             Self::Gradescope => "a Gradescope result",
             Self::Html => "an HTML report",
             Self::Junit => "a JUnit report",
@@ -146,6 +158,15 @@ fn find(path: &Path) -> io::Result<Option<fs::Metadata>> {
         }
         result => result.map(Some),
     }
+}
+
+/// Returns whether writing to `path` would replace anything.
+///
+/// # Errors
+///
+/// Fails if its metadata cannot be read.
+pub fn has_contents(path: &Path) -> io::Result<bool> {
+    Ok(find(path)?.is_some_and(|metadata| !is_stream(path, &metadata) && metadata.len() > 0))
 }
 
 /// Returns whether `path` has no contents to replace, like a pipe or `/dev/stdout`.

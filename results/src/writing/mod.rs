@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 
 use crate::run_dir::names::PREVIOUS_DIR;
 use crate::run_dir::{DirLock, OwnFiles, ResultKind, RunDirError, list, resolve_subdir};
-pub use export::{Export, ExportFile};
+pub use export::{Export, ExportFile, has_contents};
 pub use inputs::Inputs;
 pub use regrade::Regrade;
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use results::outcome::{CommandOutcome, ResultDocument, write_class_file};
+use results::outcome::{CommandOutcome, ResultDocument};
 use results::quote::shell_quote;
 use results::run_dir::ResultKind;
 use results::{Exit, RunDir, render};
@@ -15,6 +15,7 @@ use workloads::random::Seed;
 use workloads::suite::Suite;
 
 use super::campaign::resolve_shard;
+use super::grade_lms::LmsArgs;
 use super::grade_progress::LiveGrade;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::program_args::ProgramArgs;
@@ -88,7 +89,7 @@ pub(crate) struct GradeArgs {
     ///
     /// DIR can also be an archive from a learning management system. Run the same command again to
     /// resume, or to regrade the submissions that changed.
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["bin", "dir"])]
+    #[arg(long, value_name = "DIR", group = "class", conflicts_with_all = ["bin", "dir"])]
     pub(crate) all: Option<PathBuf>,
 
     /// Maximum number of submissions to grade in parallel [default: one per CPU, or 1 in real time]
@@ -106,16 +107,20 @@ pub(crate) struct GradeArgs {
     /// Combine the results of shards instead of grading.
     ///
     /// Each DIR is the result of a shard or of an earlier merge. The order does not matter.
-    #[arg(long, value_name = "DIR", num_args = 1.., conflicts_with_all = GRADING_ARGS)]
+    #[arg(long, value_name = "DIR", num_args = 1..)]
+    #[arg(group = "class", conflicts_with_all = GRADING_ARGS)]
     pub(crate) merge: Vec<PathBuf>,
 
     /// With --all: list what would run for each submission, without building or running it.
     #[arg(long, requires = "all")]
     pub(crate) dry_run: bool,
 
-    /// With --all: a TOML file that sets `program`, `build` or `args` for individual submissions.
+    /// With --all: a TOML file with the `program`, `build`, `args` or `points` of some submissions.
     #[arg(long, value_name = "FILE", requires = "all")]
     pub(crate) overrides: Option<PathBuf>,
+
+    #[command(flatten)]
+    pub(crate) lms: LmsArgs,
 
     /// Finish within this real time (bare number: s).
     ///
@@ -190,15 +195,13 @@ pub(crate) fn run(
     output: &Output,
     settings: &Settings,
 ) -> Result<Exit, FatalError> {
+    let table = args.lms.read_roster()?;
     let Some(name) = args.suite.clone() else {
-        let ProgramArgs {
-            out,
-            reports,
-            format,
-            ..
-        } = &args.program;
-        let (outcome, _lock) = merge(&args.merge, out.clone(), output)?;
-        return reports.print_and_publish(&outcome, *format, output, settings);
+        let (dir, class, _lock) = merge(&args.merge, args.program.out.clone(), output)?;
+        let gradebook = args.lms.to_merged_gradebook(table.as_ref(), &class)?;
+        return args
+            .lms
+            .publish((dir, class), gradebook, &args.program, output, settings);
     };
 
     if let Some(program) = &args.stray_program {
@@ -240,8 +243,15 @@ pub(crate) fn run(
         return grade_program(args, source, &suite, target, output, settings);
     };
 
+    let mut teacher_files = args.program.reports.files();
+    teacher_files.extend(args.lms.outputs());
+    teacher_files.extend(args.overrides.iter().chain(&args.lms.roster).cloned());
     let request = ClassRequest {
         submissions: submissions.clone(),
+        gradebook: args
+            .lms
+            .to_gradebook(table.as_ref(), [&suite.title, &suite.name])?,
+        table,
         source,
         suite,
         target,
@@ -250,7 +260,7 @@ pub(crate) fn run(
         args: args.program.args.clone(),
         overrides: args.overrides.clone(),
         out: args.program.out.clone(),
-        report_files: args.program.reports.files(),
+        teacher_files,
     };
 
     if args.dry_run {
@@ -359,7 +369,6 @@ fn choose_subject(
     Ok((GivenProgram::Submission { path, layout, args }, access))
 }
 
-/// Grades a class. Prints the table and writes the reports even if `class.json` cannot be written.
 fn grade_class(
     args: &GradeArgs,
     request: &ClassRequest<SuiteSelection>,
@@ -367,10 +376,7 @@ fn grade_class(
     settings: &Settings,
 ) -> Result<Exit, FatalError> {
     let ProgramArgs {
-        reports,
-        limits,
-        format,
-        ..
+        reports, limits, ..
     } = &args.program;
     let mut grader = ClassGrader::open(request, output, settings)?;
     reports.create_event_log()?;
@@ -383,15 +389,11 @@ fn grade_class(
         &mut executor,
     )?;
 
-    let save_result = write_class_file(&grader.dir, &grader.class);
-    let outcome = CommandOutcome {
-        dir: grader.dir,
-        document: ResultDocument::Class(grader.class),
-    };
-
-    let exit = reports.print_and_publish(&outcome, *format, output, settings)?;
-
-    save_result?;
+    let result = (grader.dir, grader.class);
+    let gradebook = request.gradebook.clone();
+    let exit = args
+        .lms
+        .publish(result, gradebook, &args.program, output, settings)?;
     Ok(executor.signal_exit().unwrap_or(exit))
 }
 

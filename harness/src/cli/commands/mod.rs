@@ -8,6 +8,7 @@ pub(super) mod doctor;
 pub(super) mod explain;
 pub(super) mod generate;
 pub(super) mod grade;
+mod grade_lms;
 mod grade_progress;
 pub(super) mod list;
 pub(super) mod log;

@@ -26,12 +26,12 @@ struct ShardResult {
 
 /// Combines the results in `dirs`, which must not be empty, with those that are already in `out`.
 /// Their files are linked. A submission whose shard is missing is listed as not graded. Also
-/// returns the lock on the output directory.
+/// returns the output directory and the lock on it.
 pub(crate) fn merge(
     dirs: &[PathBuf],
     out: Option<PathBuf>,
     reporter: &dyn Reporter,
-) -> Result<(CommandOutcome, DirLock), FatalError> {
+) -> Result<(PathBuf, ClassDocument, DirLock), FatalError> {
     let earlier_merge = out
         .iter()
         .filter(|dir| lookup::exists(dir.join(CLASS_FILE)));
@@ -55,9 +55,7 @@ pub(crate) fn merge(
             ));
         }
     }
-    class
-        .submissions
-        .sort_by(|left, right| left.name.cmp(&right.name));
+    class.submissions.sort_by_cached_key(Submission::label);
 
     let dir = result_dir(out, &format!("class-{}", class.suite), Seed(0))?;
     let lock = claim_dir(&dir, ResultKind::Class)?;
@@ -66,7 +64,7 @@ pub(crate) fn merge(
     Inputs::read(&shards[0].dir)?.write(&dir)?;
     for (shard_dir, submission) in chosen.into_values() {
         let target = submission_dir(&dir, submission);
-        if shard_dir.canonicalize()? == dir.canonicalize()? {
+        if submission.is_missing() || shard_dir.canonicalize()? == dir.canonicalize()? {
             continue;
         }
         let source = submission_dir(shard_dir, submission);
@@ -77,7 +75,8 @@ pub(crate) fn merge(
             ));
         }
     }
-    Ok((CommandOutcome::open(&dir)?, lock))
+    let ShardResult { dir, class } = read_shard(&dir)?;
+    Ok((dir, class, lock))
 }
 
 /// Replaces the results of a submission in `target` with those in `source`.
@@ -165,6 +164,8 @@ fn missing_submission(name: String, example: &GradeDocument) -> Submission {
     Submission {
         name,
         merged: Vec::new(),
+        students: Vec::new(),
+        is_late: false,
         grade,
     }
 }

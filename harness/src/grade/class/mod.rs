@@ -2,17 +2,28 @@
 //!
 //! A submission is finished once its `grade.json` exists. Its inputs are stored next to that, so
 //! the same command resumes after a kill and skips unchanged submissions.
+//!
+//! `roster` matches the files, whose `names` it reads, with the `table` of students. `gradebook` and
+//! `feedback` write what goes back to the learning management system.
 
 mod dry_run;
+mod feedback;
+mod gradebook;
 mod merge;
+mod names;
+mod overrides;
 mod request;
 mod resume;
 mod retention;
+mod revise;
 mod roster;
 mod submission;
+mod table;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use checker::formatting::{format_truncated_list, pluralize};
@@ -23,7 +34,7 @@ use results::outcome::{
     write_grade_file,
 };
 use results::quote::escape_control;
-use results::run_dir::{DirLock, ResultKind, remove_tree, resolve_subdir};
+use results::run_dir::{DirLock, ResultKind, RunDirError, remove_tree, resolve_subdir};
 use results::writing::{Inputs, Regrade, keep_previous};
 use serde_json::json;
 
@@ -36,15 +47,20 @@ use crate::program::Settings;
 use crate::program::fingerprint::installed::InstalledFiles;
 use crate::program::sandbox_policy::Trust;
 use crate::run::environment::current_exe_hash;
-use crate::run::report::missing_pages;
-use crate::run::store::{claim_dir, result_dir, stored_results};
+use crate::run::report::{missing_pages, save_grade_page};
+use crate::run::store::claim_dir;
 use crate::workers::{EventLog, Executor, ProgressLine, Reporter};
 pub(crate) use dry_run::SubmissionPlan;
+pub(crate) use feedback::write_feedback;
+pub(crate) use gradebook::Gradebook;
 pub(crate) use merge::merge;
+use overrides::track_adjustments;
 pub(crate) use request::ClassRequest;
 use resume::{Decision, Resume, SavedGrade};
+use revise::{blank_submission, revise};
 use roster::RosterEntry;
 pub(crate) use submission::ClassSubmission;
+pub(crate) use table::StudentTable;
 
 /// The state of grading. `roster` and `class.submissions` have the same order.
 pub(crate) struct ClassGrader<'a, S> {
@@ -59,6 +75,8 @@ pub(crate) struct ClassGrader<'a, S> {
     layout: SubmissionLayout,
     /// The request for a placeholder in place of a submission.
     template: GradeRequest,
+    /// The same, with the items that `--item` leaves out.
+    whole: GradeRequest,
     roster: Vec<RosterEntry>,
     /// The submissions that have no valid grade yet.
     pending: Vec<Pending>,
@@ -75,8 +93,7 @@ struct Pending {
 }
 
 impl<'a, S: SuiteSource> ClassGrader<'a, S> {
-    /// Lists the submissions, and locks the directory of the results. By default, that is the
-    /// newest one with the same settings.
+    /// Lists the submissions, and locks the directory of the results.
     pub(crate) fn open(
         request: &'a ClassRequest<S>,
         reporter: &dyn Reporter,
@@ -88,26 +105,25 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
         let whole = request.whole_template(&template, settings)?;
         let settings_hash = request.settings_hash(&whole, &location, settings);
 
-        let has_same_settings = |dir: &PathBuf| {
-            read_class_file(dir)
-                .is_ok_and(|class| class.suite == *suite && class.settings_hash == settings_hash)
-        };
-        let out = request
-            .out
-            .clone()
-            .or_else(|| stored_results().find(has_same_settings));
-        let dir = result_dir(out, &format!("class-{suite}"), request.target.seed)?;
-
+        let dir = request.result_dir(&settings_hash)?;
         let lock = claim_dir(&dir, ResultKind::Class)?;
         resolve_subdir(&dir, SUBMISSIONS_DIR)?;
         let earlier = usable(read_class_file(&dir).map(Some), reporter)?;
         let earlier_ids = earlier.iter().flat_map(ClassDocument::item_ids);
         let items = ItemSelection::new(&request.suite, &whole.suite, earlier_ids);
 
-        let roster = request.load_roster(&dir, &layout)?;
+        let mut roster = request.load_roster(&dir, &layout, &whole.suite)?;
         let shared_hash = request.shared_inputs_hash(&whole, settings);
         let plan_hash =
-            ClassRequest::<S>::plan_hash(&roster, &items.all_ids(), &shared_hash, settings);
+            ClassRequest::<S>::plan_hash(&roster, &whole, &items.all_ids(), &shared_hash, settings);
+        let keeps_earlier = request.overrides.is_none();
+        track_adjustments(
+            &mut roster.entries,
+            earlier.as_ref(),
+            keeps_earlier,
+            settings,
+        );
+
         let mut grader = Self {
             _lock: lock,
             roster: roster.entries,
@@ -116,11 +132,10 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
                 suite: suite.clone(),
                 settings_hash,
                 plan_hash,
-                other_shards: roster
-                    .other_shards
-                    .into_iter()
-                    .map(|entry| entry.name)
-                    .collect(),
+                other_shards: Vec::from_iter(
+                    roster.other_shards.into_iter().map(|entry| entry.name),
+                ),
+                gradebooks: Vec::new(),
                 submissions: Vec::new(),
                 ignored: roster.ignored,
             },
@@ -131,9 +146,14 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
             location,
             layout,
             template,
+            whole,
         };
-        if let Some(earlier) = &earlier {
-            grader.check_earlier(earlier, reporter)?;
+        if let Some(gradebook) = &request.gradebook {
+            gradebook.check(earlier.as_ref(), suite)?;
+        }
+        if let Some(earlier) = earlier {
+            grader.check_earlier(&earlier, reporter)?;
+            grader.class.gradebooks = earlier.gradebooks;
         }
         grader.restore(&items, shared_hash, reporter, settings)?;
         Ok(grader)
@@ -150,7 +170,11 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
 
         let dir = self.dir.display();
         check_suite(&self.dir, &earlier.suite, &self.request.suite)?;
-        let mut names = BTreeSet::from_iter(earlier.submissions.iter().map(|known| &known.name));
+        let submitted = earlier
+            .submissions
+            .iter()
+            .filter(|known| !known.is_missing());
+        let mut names = BTreeSet::from_iter(submitted.map(|known| &known.name));
         let has_other_shard = self
             .class
             .other_shards
@@ -161,7 +185,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
             return Err(FatalError::new(Exit::CannotCreate, message));
         }
 
-        for entry in &self.roster {
+        for entry in self.roster.iter().filter(|entry| !entry.uploads.is_empty()) {
             names.remove(&entry.name);
         }
         if !names.is_empty() {
@@ -186,11 +210,8 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
     ) -> Result<Vec<Option<SavedGrade>>, FatalError> {
         let mut grades = Vec::new();
         for entry in &self.roster {
-            let submission = Submission {
-                name: entry.name.clone(),
-                merged: entry.merged.clone(),
-                grade: items.pending_grade(None),
-            };
+            let mut submission = blank_submission(entry, items);
+            revise(&mut submission.grade, entry, &self.whole);
             grades.push(SavedGrade::read(&self.dir, &submission, reporter)?);
             self.class.submissions.push(submission);
         }
@@ -222,9 +243,13 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
 
         let mut resume = Resume::new(items, shared, &mut self.installed);
         let mut replaced = Vec::new();
+        let mut kept_count = 0_usize;
         for (index, saved) in saved_grades.into_iter().enumerate() {
             let entry = &self.roster[index];
             let submission = &mut self.class.submissions[index];
+            if submission.is_missing() {
+                continue;
+            }
             let hash = self
                 .request
                 .inputs_hash(entry, &resume.shared.shared, settings);
@@ -233,14 +258,20 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
             match decision {
                 Decision::Keep => {
                     submission.grade = earlier.expect("only a saved grade is kept");
+                    if revise(&mut submission.grade, entry, &self.whole) {
+                        let dir = submission_dir(&self.dir, submission);
+                        save(&dir, &submission.grade, true, settings)?;
+                    }
                     if let Err(error) =
                         missing_pages::save_for_submission(&self.dir, submission, settings)
                     {
                         reporter.info(&format!("Cannot write the HTML report: {error}"));
                     }
+                    kept_count += 1;
                 }
                 Decision::Grade(inputs) => {
                     submission.grade = items.pending_grade(earlier.as_ref());
+                    revise(&mut submission.grade, entry, &self.whole);
                     replaced.push((submission_dir(&self.dir, submission), earlier));
                     self.pending.push(Pending {
                         index,
@@ -257,9 +288,8 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
             items.begin(&dir, earlier.as_ref())?;
         }
 
-        let remaining = self.pending.len();
-        if remaining < self.roster.len() {
-            let kept = pluralize(self.roster.len() - remaining, "grade");
+        if kept_count > 0 {
+            let (kept, remaining) = (pluralize(kept_count, "grade"), self.pending.len());
             let dir = self.dir.display();
             reporter.info(&format!(
                 "Resuming {dir}: {kept} unchanged, {remaining} to do."
@@ -288,6 +318,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
         let suite = &self.request.suite;
         let mut writer = GradeWriter {
             grader: self,
+            settings: executor.settings.clone(),
             progress,
             log,
         };
@@ -306,8 +337,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
 
         let mut access = suite_access(&self.template, &entry.options, &entry.args, settings);
         access.hidden = vec![self.location.clone(), self.dir.clone()];
-        access.hidden.extend_from_slice(&self.request.report_files);
-        access.hidden.extend(self.request.overrides.clone());
+        access.hidden.extend_from_slice(&self.request.teacher_files);
         access.writable.push(dir.clone());
         for upload in &entry.uploads {
             if let Ok(path) = std::path::absolute(upload.path()) {
@@ -333,9 +363,24 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
     }
 }
 
+/// Saves a finished grade. If it `is_revised`, its pages come first, so that a kill cannot leave
+/// them outdated.
+fn save(
+    dir: &Path,
+    grade: &GradeDocument,
+    is_revised: bool,
+    settings: &Settings,
+) -> Result<(), RunDirError> {
+    if is_revised {
+        save_grade_page(dir, grade, settings)?;
+    }
+    write_grade_file(dir, grade)
+}
+
 /// Saves each grade as soon as it is final.
 struct GradeWriter<'a, 'b, S> {
     grader: &'a mut ClassGrader<'b, S>,
+    settings: Settings,
     progress: Box<dyn ProgressLine>,
     log: EventLog<'a>,
 }
@@ -359,11 +404,14 @@ impl<S> GradeListener for GradeWriter<'_, '_, S> {
             ..grade
         };
 
+        let entry = &grader.roster[pending.index];
+        let is_revised = revise(&mut submission.grade, entry, &grader.whole);
+
         let Submission { name, grade, .. } = submission;
         let saved = pending
             .inputs
             .write(&dir)
-            .and_then(|()| write_grade_file(&dir, grade))
+            .and_then(|()| save(&dir, grade, is_revised, &self.settings))
             .and_then(|()| Regrade(&dir).commit());
         if let Err(error) = saved {
             self.progress

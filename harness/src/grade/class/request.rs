@@ -4,12 +4,14 @@ use std::path::{Path, PathBuf};
 
 use results::Exit;
 use results::campaign::Shard;
-use results::outcome::EXPORT_DIR;
+use results::outcome::{EXPORT_DIR, read_class_file};
 use sandbox::lookup;
 use workloads::suite::{ItemKind, Suite};
 
 use super::dry_run::{SubmissionPlan, plan_all};
-use super::roster::{self, Roster, RosterEntry};
+use super::overrides::apply_overrides;
+use super::roster::{Roster, RosterEntry};
+use super::{Gradebook, StudentTable};
 use crate::error::FatalError;
 use crate::grade::layout::SubmissionLayout;
 use crate::grade::worker::suite_access;
@@ -20,7 +22,7 @@ use crate::prepare::{Export, add_given_program, custom_model, is_archive};
 use crate::program::fingerprint::Fingerprint;
 use crate::program::sandbox_policy::ScratchDir;
 use crate::program::{Program, Settings};
-use crate::run::store::DEFAULT_STORE_DIR;
+use crate::run::store::{DEFAULT_STORE_DIR, result_dir, stored_results};
 use crate::workers::LimitFlags;
 
 /// The submissions, the suite and the settings for grading a class.
@@ -41,18 +43,23 @@ pub(crate) struct ClassRequest<S> {
     pub(crate) overrides: Option<PathBuf>,
     /// The directory of the results, if the user chose one.
     pub(crate) out: Option<PathBuf>,
-    /// Further files that the command writes, which are not submissions.
-    pub(crate) report_files: Vec<PathBuf>,
+    /// The students, if the teacher has a roster.
+    pub(crate) table: Option<StudentTable>,
+    pub(crate) gradebook: Option<Gradebook>,
+    /// The roster, the overrides and the exports. They are not submissions, and none may see them.
+    pub(crate) teacher_files: Vec<PathBuf>,
 }
 
 impl<S: SuiteSource> ClassRequest<S> {
     /// Returns what would run for each submission, without building or running anything.
     pub(crate) fn dry_run(&self, settings: &Settings) -> Result<Vec<SubmissionPlan>, FatalError> {
-        let (layout, _) = self.validate(settings)?;
+        let (layout, template) = self.validate(settings)?;
+        let whole = self.whole_template(&template, settings)?;
         let scratch = ScratchDir::create(settings)?;
         // Report missing submissions with the same error as a real run.
         self.location()?;
-        let roster = self.load_roster(scratch.path(), &layout)?;
+        let mut roster = self.load_roster(scratch.path(), &layout, &whole.suite)?;
+        roster.entries.retain(|entry| !entry.uploads.is_empty());
         Ok(plan_all(&roster.entries, &layout, &self.suite, settings)?)
     }
 
@@ -91,50 +98,65 @@ impl<S: SuiteSource> ClassRequest<S> {
         })
     }
 
+    /// Returns the directory of the results. By default, that is the newest one with the same
+    /// settings.
+    pub(super) fn result_dir(&self, settings_hash: &str) -> Result<PathBuf, FatalError> {
+        let suite = &self.suite.name;
+        let has_same_settings = |dir: &PathBuf| {
+            read_class_file(dir)
+                .is_ok_and(|class| class.suite == *suite && class.settings_hash == settings_hash)
+        };
+        let out = self.out.clone();
+        let out = out.or_else(|| stored_results().find(has_same_settings));
+        Ok(result_dir(
+            out,
+            &format!("class-{suite}"),
+            self.target.seed,
+        )?)
+    }
+
     /// Lists the submissions of the shard. If they are in an archive, first unpacks it below `dir`.
     pub(super) fn load_roster(
         &self,
         dir: &Path,
         layout: &SubmissionLayout,
+        whole: &Suite,
     ) -> Result<Roster, FatalError> {
-        let mut excluded = self.report_files.clone();
-        if let Some(file) = &self.overrides {
-            excluded.push(file.clone());
-        }
-
+        let mut excluded = self.teacher_files.clone();
         let mut roster = if lookup::is_file(&self.submissions) && is_archive(&self.submissions) {
             self.list_archive(dir, &excluded)?
         } else {
             excluded.push(self.out.clone().unwrap_or(DEFAULT_STORE_DIR.into()));
-            let suite_file = PathBuf::from(self.source.name());
-            if lookup::is_file(&suite_file) {
-                excluded.push(suite_file);
-            }
+            excluded.extend(self.suite_file());
             let paths = list_dir(&self.submissions).map_err(|error| {
                 let dir = self.submissions.display();
                 let message = format!("cannot read the --all directory {dir}: {error}");
                 FatalError::new(Exit::NoInput, message)
             })?;
-            Roster::new(&paths, &excluded, &self.target.build)
+            Roster::new(&paths, &excluded, self.table.as_ref(), &self.target.build)
         };
-        if roster.entries.is_empty() {
+        if !roster.has_submissions() {
             let message = format!("no submissions found in {}", self.submissions.display());
             return Err(FatalError::new(Exit::NothingToRun, message));
         }
 
         if let Some(file) = &self.overrides {
-            roster::apply_overrides(&mut roster.entries, file)?;
+            apply_overrides(&mut roster.entries, file, whole)?;
         }
         for entry in &roster.entries {
             layout.validate(&entry.options, &entry.args)?;
         }
 
         roster.select(self.shard);
-        if roster.entries.is_empty() {
+        if !roster.has_submissions() {
             let message = format!("shard {} has no submissions. Use fewer shards", self.shard);
             return Err(FatalError::new(Exit::NothingToRun, message));
         }
         Ok(roster)
+    }
+
+    fn suite_file(&self) -> Option<PathBuf> {
+        Some(PathBuf::from(self.source.name())).filter(|path| lookup::is_file(path))
     }
 
     /// Unpacks the archive of all submissions below `dir`, and lists them.
@@ -145,7 +167,12 @@ impl<S: SuiteSource> ClassRequest<S> {
             FatalError::new(Exit::BadData, message)
         })?;
 
-        let mut roster = Roster::new(&export.paths, excluded, &self.target.build);
+        let mut roster = Roster::new(
+            &export.paths,
+            excluded,
+            self.table.as_ref(),
+            &self.target.build,
+        );
         for entry in &mut roster.entries {
             for upload in &mut entry.uploads {
                 upload.damage = export.damage.remove(upload.path());
@@ -173,7 +200,10 @@ impl<S: SuiteSource> ClassRequest<S> {
         fingerprint.add_value(&(target.seed, target.clock.is_virtual(), target.verify));
         fingerprint.add_value(&(&self.limits, &self.args));
         for request in template.with_nested() {
-            fingerprint.add_value(&request.suite);
+            // New weights need no runs.
+            let mut suite = request.suite.clone();
+            suite.items.iter_mut().for_each(|item| item.points = 0);
+            fingerprint.add_value(&suite);
         }
     }
 
@@ -206,6 +236,7 @@ impl<S: SuiteSource> ClassRequest<S> {
     /// Returns the fingerprint on which all shards of a class agree.
     pub(super) fn plan_hash(
         roster: &Roster,
+        whole: &GradeRequest,
         item_ids: &[String],
         shared_hash: &str,
         settings: &Settings,
@@ -215,8 +246,12 @@ impl<S: SuiteSource> ClassRequest<S> {
 
         let mut fingerprint = Fingerprint::portable(settings);
         fingerprint.add_value(&(shared_hash, item_ids));
+        for request in whole.with_nested() {
+            fingerprint.add_value(&request.suite);
+        }
         for entry in entries {
             fingerprint.add_value(&(&entry.name, &entry.options, &entry.args));
+            fingerprint.add_value(&(&entry.students, &entry.adjustment));
         }
         fingerprint.finish()
     }
@@ -244,12 +279,8 @@ impl<S: SuiteSource> ClassRequest<S> {
     /// Starts a fingerprint of the teacher's files. Those of the students may be next to them.
     fn start_fingerprint(&self, settings: &Settings) -> Fingerprint {
         let mut fingerprint = Fingerprint::portable(settings);
-        for path in self
-            .overrides
-            .iter()
-            .chain(&self.out)
-            .chain([&self.submissions])
-        {
+        let others = self.teacher_files.iter().chain(&self.out);
+        for path in others.chain([&self.submissions]).chain(&self.suite_file()) {
             fingerprint.exclude(path);
         }
         fingerprint

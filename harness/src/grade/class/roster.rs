@@ -1,19 +1,16 @@
-//! Lists the submissions of a class, and applies the teacher's overrides.
+//! Lists the submissions of a class, and matches them with its students.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use regex::Regex;
-use results::Exit;
 use results::campaign::Shard;
+use results::document::{Adjustment, Student};
 use sandbox::lookup;
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use workloads::options::unknown_name_message;
-use workloads::syntax::{TableCursor, TomlFile};
 
-use crate::error::FatalError;
-use crate::prepare::{BuildOptions, PathPattern, Upload, decode_name};
+use super::names::{ExportedName, System, latest_files};
+use super::table::{StudentTable, group_key};
+use crate::prepare::{BuildOptions, Upload, decode_name};
 
 /// Entries that learning management systems and operating systems add to an export.
 const NOT_SUBMISSIONS: [&str; 5] = [
@@ -24,108 +21,171 @@ const NOT_SUBMISSIONS: [&str; 5] = [
     "submission_metadata.yml",
 ];
 
-/// The names that Moodle, Blackboard and Canvas give to uploaded files, the most distinctive first.
-/// The first group identifies the student. The other groups, joined, are the name under which the
-/// student uploaded the file.
-const EXPORTED_NAMES: [&str; 3] = [
-    r"^(.+_\d+)_assignsubmission_(?:file|onlinetext)_?(.*)$",
-    r"^(.+_attempt_\d{4}(?:-\d\d){5})_?(.*)$",
-    r"^([^_\d]+(?:_LATE|_late)?_[1-9]\d{4,})_[1-9]\d{3,}_(.+?)(?:-\d+)?((?:\.tar)?\.\w+)?$",
-];
-
-/// A name with a date and a time of day where Canvas has the IDs of the student and the file.
-const TIMESTAMPED_NAME: &str = r"^\D+_20\d\d[01]\d[0-3]\d_[0-2]\d(?:[0-5]\d){1,2}_";
+/// The characters between a student's ID and the rest of a file's name.
+const SEPARATORS: [char; 4] = ['_', '-', ' ', '.'];
 
 /// The files of a class. Each is either part of exactly one entry, or ignored.
 #[derive(Default)]
 pub(super) struct Roster {
-    /// The submissions, sorted by their names, which are unique.
+    /// The submissions and the students without one, sorted by their labels. Names are unique.
     pub(super) entries: Vec<RosterEntry>,
     /// The submissions that [`Self::select`] has left to other shards.
     pub(super) other_shards: Vec<RosterEntry>,
-    /// The names of the files that are not submissions.
+    /// The names of the files that are not submissions, or that a resubmission has replaced.
     pub(super) ignored: Vec<String>,
 }
 
 /// One student's files, and the options for building them.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(super) struct RosterEntry {
-    /// The name of the file or folder. For several files of one student, it is their common prefix.
+    /// The part of the files' names that identifies the student, or else the whole name.
     pub(super) name: String,
-    /// The names of the files, if there are several.
+    /// The names of the files, unless that is just `name`.
     pub(super) merged: Vec<String>,
+    /// The files. There are none if the student has not submitted.
     pub(super) uploads: Vec<Upload>,
+    pub(super) students: Vec<Student>,
+    pub(super) is_late: bool,
     pub(super) options: BuildOptions,
     /// Arguments for this program only.
     pub(super) args: Vec<String>,
+    pub(super) adjustment: Option<Adjustment>,
 }
 
-/// One table of the `--overrides` file.
-#[derive(Deserialize, JsonSchema)]
-struct Override {
-    program: Option<Patterns>,
-    build: Option<String>,
-    #[serde(default)]
-    args: Vec<String>,
+impl RosterEntry {
+    pub(super) fn label(&self) -> String {
+        Student::label(&self.students, &self.name)
+    }
 }
 
-/// One glob for all items, or a table like that of `splitbrain.toml`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(untagged)]
-enum Patterns {
-    Shared(String),
-    ByItem(BTreeMap<String, String>),
+/// An entry of the directory of submissions.
+struct HandedIn<'a> {
+    path: &'a Path,
+    name: String,
+    exported: Option<ExportedName>,
+}
+
+/// The author of a file, as far as its name reveals.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Owner<'a> {
+    /// The name identifies nobody, so this file is a submission of its own.
+    Unknown(&'a Path),
+    /// The prefix that a learning management system gives to all files of one student.
+    Exported(String),
+    /// The rows in the table of the student, or of the members of the group.
+    Students(Vec<usize>),
 }
 
 impl Roster {
     /// Assigns `paths` to submissions. Ignores hidden files, and any entry that contains one of the
     /// `excluded` paths, such as the results directory or the CSV file.
-    pub(super) fn new(paths: &[PathBuf], excluded: &[PathBuf], options: &BuildOptions) -> Self {
+    pub(super) fn new(
+        paths: &[PathBuf],
+        excluded: &[PathBuf],
+        table: Option<&StudentTable>,
+        options: &BuildOptions,
+    ) -> Self {
         let mut roster = Self::default();
+        let excluded = Vec::from_iter(excluded.iter().filter_map(|path| real_ancestor(path)));
         let mut submitted = Vec::new();
         for path in paths {
             let name = file_name(path);
-            let is_excluded = excluded.iter().any(|other| contains(path, other));
-            if is_excluded || name.starts_with('.') || NOT_SUBMISSIONS.contains(&name.as_str()) {
+            let is_clutter = name.starts_with('.') || NOT_SUBMISSIONS.contains(&name.as_str());
+            if is_clutter || contains_any(path, &excluded) {
                 roster.ignored.push(name);
             } else {
                 submitted.push(path.as_path());
             }
         }
 
-        let mut used_names = BTreeSet::new();
-        for (owner, uploads) in group_by_owner(&submitted) {
-            let mut files: Vec<String> = uploads
-                .iter()
-                .map(|upload| file_name(upload.path()))
-                .collect();
-            let mut name = match owner {
-                Owner::Student(student) if files.len() > 1 => student,
-                _ => files.remove(0),
-            };
-            // For example, the UTF-8 and the Latin-1 spelling of a name are different submissions.
-            while used_names.contains(&name) {
-                name.push('~');
+        for (owner, files) in group_by_owner(&submitted, table) {
+            let mut entry = RosterEntry::default();
+            if let (Owner::Students(rows), Some(table)) = (owner, table) {
+                entry.is_late = rows.iter().any(|&row| table.is_late(row));
+                entry.students = rows
+                    .iter()
+                    .map(|&row| table.rows[row].student.clone())
+                    .collect();
             }
-            used_names.insert(name.clone());
-
-            roster.entries.push(RosterEntry {
-                name,
-                merged: files,
-                uploads,
-                options: options.clone(),
-                args: Vec::new(),
-            });
+            roster.add(entry, files);
         }
-        roster
-            .entries
-            .sort_by(|left, right| left.name.cmp(&right.name));
+        if let Some(table) = table {
+            roster.add_missing_students(table);
+        }
+
+        let mut used_names = BTreeSet::new();
+        for entry in &mut roster.entries {
+            entry.options = options.clone();
+            // For example, the UTF-8 and the Latin-1 spelling of a name are different submissions.
+            while !used_names.insert(entry.name.clone()) {
+                entry.name.push('~');
+            }
+        }
+        roster.entries.sort_by_cached_key(RosterEntry::label);
         roster
     }
 
-    /// Keeps only the submissions of `shard`, which are assigned round-robin.
+    /// Adds `entry` with those of its owner's `files` that no resubmission has replaced.
+    fn add(&mut self, mut entry: RosterEntry, files: Vec<HandedIn<'_>>) {
+        let exported = Vec::from_iter(files.iter().filter_map(|file| file.exported.as_ref()));
+        let mut latest_names = latest_files(&exported).into_iter();
+        let id = entry.students.first().map(|student| student.id.clone());
+        entry.name = match (exported.first(), &id) {
+            (Some(name), _) => name.owner.clone(),
+            (None, Some(id)) => id.clone(),
+            (None, None) => files[0].name.clone(),
+        };
+        entry.is_late |= exported.iter().any(|name| name.is_late());
+
+        let prefix = id.filter(|_| files.len() > 1).unwrap_or_default();
+        for file in files {
+            let upload_name = match file.exported {
+                Some(_) => latest_names.next().flatten(),
+                None => Some(remove_id(&file.name, &prefix).to_owned()),
+            };
+            if let Some(upload_name) = upload_name {
+                entry
+                    .uploads
+                    .push(Upload::with_name(file.path, upload_name));
+                entry.merged.push(file.name);
+            } else {
+                self.ignored.push(file.name);
+            }
+        }
+        if entry.merged == [entry.name.as_str()] {
+            entry.merged.clear();
+        }
+        self.entries.push(entry);
+    }
+
+    fn add_missing_students(&mut self, table: &StudentTable) {
+        let students = self.entries.iter().flat_map(|entry| &entry.students);
+        let submitted = BTreeSet::from_iter(students.map(|student| student.id.clone()));
+        for row in &table.rows {
+            if !submitted.contains(&row.student.id) {
+                self.entries.push(RosterEntry {
+                    name: row.student.id.clone(),
+                    students: vec![row.student.clone()],
+                    ..RosterEntry::default()
+                });
+            }
+        }
+    }
+
+    pub(super) fn has_submissions(&self) -> bool {
+        self.entries.iter().any(|entry| !entry.uploads.is_empty())
+    }
+
+    /// Keeps only the submissions of `shard`, which are assigned round-robin. The first shard lists
+    /// the students who have none.
     pub(super) fn select(&mut self, shard: Shard) {
-        for (number, entry) in (0..).zip(std::mem::take(&mut self.entries)) {
+        let mut count = 0;
+        for entry in std::mem::take(&mut self.entries) {
+            let mut number = 0;
+            if !entry.uploads.is_empty() {
+                number = count;
+                count += 1;
+            }
             if shard.contains(0, number) {
                 self.entries.push(entry);
             } else {
@@ -135,171 +195,92 @@ impl Roster {
     }
 }
 
-/// The author of a file, as far as its name reveals.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Owner<'a> {
-    /// The name identifies nobody, so this file is a submission of its own.
-    Unknown(&'a Path),
-    /// The prefix that a learning management system gives to all files of one student.
-    Student(String),
+fn group_by_owner<'a>(
+    paths: &[&'a Path],
+    table: Option<&StudentTable>,
+) -> BTreeMap<Owner<'a>, Vec<HandedIn<'a>>> {
+    let names = Vec::from_iter(paths.iter().map(|path| file_name(path)));
+    let is_in_roster = |id: &str| table.is_some_and(|table| table.find(id).is_some());
+    let exported_names = ExportedName::parse_all(&names, is_in_roster);
+    let groups = table.map(StudentTable::groups).unwrap_or_default();
+
+    let mut by_owner: BTreeMap<Owner<'a>, Vec<HandedIn<'a>>> = BTreeMap::new();
+    for ((path, name), exported) in paths.iter().zip(names).zip(exported_names) {
+        let file = HandedIn {
+            path,
+            name,
+            exported,
+        };
+        let rows = table.and_then(|table| find_authors(&file, table, &groups));
+        let owner = match (rows, &file.exported) {
+            (Some(rows), _) => Owner::Students(rows),
+            (None, Some(name)) => Owner::Exported(name.owner.clone()),
+            (None, None) => Owner::Unknown(path),
+        };
+        by_owner.entry(owner).or_default().push(file);
+    }
+    by_owner
 }
 
-/// Returns the files of each submission, with the names under which they were uploaded.
-fn group_by_owner<'a>(paths: &[&'a Path]) -> BTreeMap<Owner<'a>, Vec<Upload>> {
-    let compile = |pattern| Regex::new(pattern).expect("the pattern is valid");
-    let patterns = EXPORTED_NAMES.map(compile);
-    let timestamped = compile(TIMESTAMPED_NAME);
+/// Returns the rows of the students whom the name of `file` identifies.
+fn find_authors(
+    file: &HandedIn<'_>,
+    table: &StudentTable,
+    groups: &BTreeMap<String, Vec<usize>>,
+) -> Option<Vec<usize>> {
+    let row = match &file.exported {
+        None => find_id_in(&file.name, table),
+        Some(name) => match name.system {
+            System::Blackboard { .. } => table.find(name.owner.rsplit('_').next()?),
+            System::Canvas { .. } => table.find(&name.id),
+            // The number after the name of a group is not the ID of a student.
+            System::Moodle => match groups.get(&group_key(&name.author)) {
+                Some(members) => return Some(members.clone()),
+                None => table.find(&name.id),
+            },
+        },
+    };
+    Some(vec![row?])
+}
 
-    let mut groups: BTreeMap<Owner<'a>, Vec<Upload>> = BTreeMap::new();
-    for path in paths {
-        let name = file_name(path);
-        if !timestamped.is_match(&name)
-            && let Some(captures) = patterns.iter().find_map(|pattern| pattern.captures(&name))
-        {
-            let owner = Owner::Student(captures[1].to_owned());
-            let parts = captures.iter().skip(2).flatten();
-            let upload = Upload::with_name(path, parts.map(|part| part.as_str()).collect());
-            groups.entry(owner).or_default().push(upload);
-        } else {
-            groups.insert(Owner::Unknown(path), vec![Upload::with_name(path, name)]);
-        }
+/// Returns the row of the only student whose ID is at the start of `name`, or at its end before any
+/// extensions. If one ID extends another, as `ann.lee` does `ann`, the longer one counts.
+fn find_id_in(name: &str, table: &StudentTable) -> Option<usize> {
+    let separators = || name.match_indices(SEPARATORS).map(|(offset, _)| offset);
+    let mut ends = separators().chain([name.len()]).rev();
+    let first = ends.find_map(|end| table.find(&name[..end]));
+
+    let stem = name.split('.').next().unwrap_or(name);
+    let mut starts = separators().take_while(|offset| *offset < stem.len());
+    let last = starts.find_map(|offset| table.find(&stem[offset + 1..]));
+
+    match (first, last) {
+        (Some(first), Some(last)) if first != last => None,
+        _ => first.or(last),
     }
-    groups
+}
+
+/// Turns `ID_lib.py` into `lib.py`, so that the student's other files find it.
+fn remove_id<'a>(name: &'a str, id: &str) -> &'a str {
+    let rest = name.strip_prefix(id).filter(|_| !id.is_empty());
+    let rest = rest.and_then(|rest| rest.strip_prefix(['_', '-', ' ']));
+    rest.filter(|rest| !rest.is_empty()).unwrap_or(name)
 }
 
 fn file_name(path: &Path) -> String {
     decode_name(path.file_name().unwrap_or_default())
 }
 
-/// Returns whether `path`, which need not exist yet, is `entry` or lies inside it.
-fn contains(entry: &Path, path: &Path) -> bool {
+/// Returns the canonical form of the part of `path` that exists.
+fn real_ancestor(path: &Path) -> Option<PathBuf> {
     let path = std::path::absolute(path).unwrap_or(path.to_owned());
-    let Some(real_ancestor) = path.ancestors().find_map(lookup::canonicalize) else {
-        return false;
-    };
+    path.ancestors().find_map(lookup::canonicalize)
+}
+
+/// Returns whether one of the canonical `paths` is `entry` or lies inside it.
+fn contains_any(entry: &Path, paths: &[PathBuf]) -> bool {
     let Some(real_entry) = lookup::canonicalize(entry) else {
         return false;
     };
-    !lookup::is_symlink(entry) && real_ancestor.starts_with(real_entry)
-}
-
-/// Sets the options of the submissions that the TOML file `file` names.
-pub(super) fn apply_overrides(roster: &mut [RosterEntry], file: &Path) -> Result<(), FatalError> {
-    let text = std::fs::read_to_string(file)
-        .map_err(|error| FatalError::new(Exit::NoInput, format!("{}: {error}", file.display())))?;
-    TomlFile::parse(&text, |toml, overrides| {
-        override_entries(roster, overrides, &mut toml.cursor(""));
-    })
-    .map_err(|errors| FatalError::invalid_file("overrides", &file.to_string_lossy(), &errors))
-}
-
-fn override_entries(
-    roster: &mut [RosterEntry],
-    overrides: BTreeMap<String, Override>,
-    cursor: &mut TableCursor<'_, '_>,
-) {
-    for (name, table) in overrides {
-        let Some(entry) = roster.iter_mut().find(|entry| entry.name == name) else {
-            let known = roster.iter().map(|entry| entry.name.as_str());
-            cursor.error(&name, unknown_name_message("submission", &name, known));
-            continue;
-        };
-
-        let options = &mut entry.options;
-        match table.program {
-            Some(Patterns::Shared(pattern)) => options.pattern = Some(pattern),
-            Some(Patterns::ByItem(patterns)) => options.item_patterns = patterns,
-            None => {}
-        }
-        for pattern in options.pattern.iter().chain(options.item_patterns.values()) {
-            if let Err(error) = PathPattern::new(pattern) {
-                cursor.error(&name, format!("`program` of {name}: {error}"));
-            }
-        }
-
-        entry.args = table.args;
-        if table.build.is_some() {
-            entry.options.build = table.build;
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn list_names(dir: &Path, excluded: &[PathBuf]) -> Vec<String> {
-        let paths = crate::os::list_dir(dir).expect("a class");
-        let roster = Roster::new(&paths, excluded, &BuildOptions::default());
-        let describe = |entry: &RosterEntry| {
-            let files: Vec<&str> = entry
-                .uploads
-                .iter()
-                .map(|upload| upload.name.as_str())
-                .collect();
-            format!("{}: {}", entry.name, files.join(" "))
-        };
-        roster.entries.iter().map(describe).collect()
-    }
-
-    #[test]
-    fn results_directory_is_not_a_submission() {
-        let temp = tempfile::tempdir().expect("a directory");
-        let class = temp.path().join("class");
-        for name in ["alice", "out"] {
-            std::fs::create_dir_all(class.join(name)).expect("a directory");
-        }
-        std::os::unix::fs::symlink(&class, temp.path().join("link")).expect("a link");
-        for results in [
-            "class/out",
-            "class/alice/../out",
-            "link/out",
-            "link/out/new",
-        ] {
-            let names = list_names(&class, &[temp.path().join(results)]);
-            assert_eq!(names, ["alice: alice"], "{results}");
-        }
-    }
-
-    #[test]
-    fn exported_files_are_grouped_by_student() {
-        let class = tempfile::tempdir().expect("a directory");
-        for name in [
-            "Al Li_77_assignsubmission_file_main.py",
-            "HW 1_bo_attempt_2026-03-01-10-00-00.txt",
-            "HW 1_bo_attempt_2026-03-01-10-00-00_Node.java",
-            "doejane_LATE_12345_67890_echo-1.py",
-            "doejane_LATE_12345_67891_node.py",
-            "hw_1_2_a.py",
-            "index.html",
-            "roeann_12346_67892_hw-2.tar.gz",
-        ] {
-            std::fs::write(class.path().join(name), "").expect("written");
-        }
-        assert_eq!(
-            list_names(class.path(), &[]),
-            [
-                "Al Li_77_assignsubmission_file_main.py: main.py",
-                "HW 1_bo_attempt_2026-03-01-10-00-00: .txt Node.java",
-                "doejane_LATE_12345: echo.py node.py",
-                "hw_1_2_a.py: hw_1_2_a.py",
-                "roeann_12346_67892_hw-2.tar.gz: hw.tar.gz",
-            ]
-        );
-    }
-
-    #[test]
-    fn overrides_file_reports_every_mistake_with_its_line() {
-        let file = tempfile::NamedTempFile::new().unwrap();
-        std::fs::write(&file, "[ada]\nbiuld = 'make'\n['bob.py']\nargs = []").unwrap();
-
-        let message = apply_overrides(&mut [], file.path()).unwrap_err().message;
-
-        for part in [
-            "line 2, column 1: unknown key `biuld` in [ada]: did you mean `build`?",
-            "line 3, column 1: unknown submission `bob.py`",
-        ] {
-            assert!(message.contains(part), "{message}");
-        }
-    }
+    !lookup::is_symlink(entry) && paths.iter().any(|path| path.starts_with(&real_entry))
 }

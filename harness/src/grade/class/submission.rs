@@ -86,7 +86,7 @@ impl Subject for ClassSubmission {
             workspace.remove_build_output();
         }
 
-        grade.bin = vec![self.entry.name.clone()];
+        grade.bin = vec![self.entry.label()];
         // The command names the copy, which ends with this worker.
         grade.replay.clear();
         retention::finish(dir, &grade, settings);

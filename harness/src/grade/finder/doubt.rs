@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use checker::Verdict;
 use results::quote::escape_and_truncate_middle;
 use workloads::suite::{Item, PathMatch, Suite};
 
@@ -77,8 +78,13 @@ impl Finder<'_> {
             return Ok(None);
         };
         let mut error = Doubt::Unclaimed(&outcome.summary).to_error(search.item, &path);
-        if let Some(Err(failure)) = self.built.get(&path) {
-            error.output.clone_from(&failure.output);
+        match self.built.get(&path) {
+            // Choosing it would not help with this error.
+            Some(Err(failure)) if failure.kind.verdict() == Verdict::Unknown => {
+                error = failure.clone();
+            }
+            Some(Err(failure)) => error.output.clone_from(&failure.output),
+            _ => {}
         }
         Ok(Some(error))
     }

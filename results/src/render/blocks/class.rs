@@ -23,6 +23,8 @@ pub(in crate::render) fn remarks(class: &ClassDocument, limit: usize) -> Vec<Blo
     let mut blocks = Vec::from_iter(class.roster_notes().into_iter().map(Block::Paragraph));
     blocks.extend(mistakes(class, limit).into_iter().take(limit));
     blocks.extend(undecided(class, limit));
+    blocks.extend(roster(class, limit));
+    blocks.extend(adjustments(class, limit));
     blocks.extend(excused(class, limit));
     blocks
 }
@@ -47,7 +49,7 @@ pub(in crate::render) fn submission_table(class: &ClassDocument, item_titles: &[
             let points = item.map(|item| Span::points(item.verdict, item.decided_points()));
             row.push(points.unwrap_or_default().into());
         }
-        row.push(escape_and_truncate_end(&submission.first_failure(), MAX_NOTE_CHARS).into());
+        row.push(escape_and_truncate_end(&submission.note(), MAX_NOTE_CHARS).into());
         table.rows.push(row);
     }
     table
@@ -55,8 +57,8 @@ pub(in crate::render) fn submission_table(class: &ClassDocument, item_titles: &[
 
 /// Returns the name of a submission, with a link to its complete report.
 fn name_span(submission: &Submission) -> Span {
-    let name = Span::from(escape_control(&submission.name));
-    if !submission.is_finished() {
+    let name = Span::from(escape_control(&submission.label()));
+    if !submission.is_finished() || submission.is_missing() {
         return name;
     }
     name.with_link(Link::Page {
@@ -88,7 +90,7 @@ fn mistake(group: &FailureGroup<'_>, limit: usize) -> Block {
     affected.push(format!(" failed the {noun} {ids}."));
 
     let note = escape_and_truncate_end(&example.note, MAX_EXAMPLE_CHARS);
-    let name = escape_control(&submissions[0].name);
+    let name = name_span(submissions[0]).text;
     Block::Section(Section {
         title: Span::new(Tone::Strong, title),
         paragraphs: vec![affected, format!("{name}: {note}").into()],
@@ -118,6 +120,70 @@ pub(in crate::render) fn excused(class: &ClassDocument, limit: usize) -> Option<
     paragraphs.push("These items would not pass with --strict. Each page has the reason.".into());
     let title = Span::new(Tone::Warning, format!("Passed with warnings: {count}"));
     Some(Block::Section(Section { title, paragraphs }))
+}
+
+/// Returns sections that name up to `limit` students who have not submitted, who were late, and
+/// submissions that belong to nobody.
+pub(in crate::render) fn roster(class: &ClassDocument, limit: usize) -> Vec<Block> {
+    let section = |title: &str, noun: &str, includes: &dyn Fn(&Submission) -> bool| {
+        let rows = Vec::from_iter(class.submissions.iter().filter(|row| includes(row)));
+        if rows.is_empty() {
+            return None;
+        }
+        let mut names = Text::default();
+        let listed = rows.iter().copied().take(limit).map(name_span);
+        names.push_truncated_list(listed.collect(), rows.len());
+        let title = format!("{title}: {}", pluralize(rows.len(), noun));
+        Some(Block::Section(Section {
+            title: Span::new(Tone::Warning, title),
+            paragraphs: vec![names],
+        }))
+    };
+
+    let has_roster = class.has_roster();
+    let sections = [
+        section("Not submitted", "student", &Submission::is_missing),
+        section("Late", "submission", &|row| row.is_late),
+        section("Not in the roster", "submission", &|row| {
+            has_roster && row.students.is_empty()
+        }),
+    ];
+    sections.into_iter().flatten().collect()
+}
+
+/// Returns the sections with up to `limit` submissions whose points the teacher has set, starting
+/// with those that have changed since.
+pub(in crate::render) fn adjustments(class: &ClassDocument, limit: usize) -> Vec<Block> {
+    let mut blocks = Vec::new();
+    for is_outdated in [true, false] {
+        let mut paragraphs = Vec::new();
+        for submission in &class.submissions {
+            let adjustment = submission.grade.adjustment.as_ref();
+            if adjustment.is_some_and(|adjustment| adjustment.is_outdated == is_outdated)
+                && let Some(description) = submission.grade.describe_adjustment()
+            {
+                let mut text = Text::from(name_span(submission));
+                text.push(format!(": {}", escape_control(&description)));
+                paragraphs.push(text);
+            }
+        }
+        if paragraphs.is_empty() {
+            continue;
+        }
+
+        let count = pluralize(paragraphs.len(), "submission");
+        paragraphs.truncate(limit);
+        let title = if is_outdated {
+            let remedy = "What to do: These points still count. Remove the override, or change \
+                          its `reason` to confirm it.";
+            paragraphs.push(remedy.into());
+            Span::new(Tone::Warning, format!("Changed since adjusted: {count}"))
+        } else {
+            Span::new(Tone::Strong, format!("Adjusted: {count}"))
+        };
+        blocks.push(Block::Section(Section { title, paragraphs }));
+    }
+    blocks
 }
 
 /// Returns a section for each remedy, with up to `limit` submissions that have undecided items.

@@ -27,7 +27,16 @@ pub fn grade_to_gradescope(grade: &GradeDocument) -> String {
         return format!("{document:#}\n");
     }
     let items = grade.items.iter().flat_map(split_by_visibility).collect();
-    TestReport::from_grade(&GradeDocument::new(&grade.suite, "", &[], items)).to_gradescope()
+    let report = TestReport::from_grade(&GradeDocument::new(&grade.suite, "", &[], items));
+    let mut document = report.to_gradescope();
+    if grade.adjustment.is_some() {
+        document["score"] = grade.points.into();
+        if let Some(text) = grade.without_hidden_items().describe_adjustment() {
+            document["output"] = text.into();
+            document["output_format"] = "text".into();
+        }
+    }
+    format!("{document:#}\n")
 }
 
 /// Splits a nested suite that has hidden items into a visible and a hidden test, whose points add
@@ -73,8 +82,7 @@ fn test_entry(case: &ReportCase, number: usize) -> Value {
 impl TestReport {
     /// Renders Gradescope's `results.json`. All output is plain text, and the output of a hidden
     /// test appears only in that test's entry.
-    #[must_use]
-    pub fn to_gradescope(&self) -> String {
+    pub(super) fn to_gradescope(&self) -> Value {
         let tests: Value = self
             .cases
             .iter()
@@ -82,14 +90,13 @@ impl TestReport {
             .map(|(index, case)| test_entry(case, index + 1))
             .collect();
         let time_s: f64 = self.cases.iter().map(|case| case.time_s).sum();
-        let document = json!({
+        json!({
             "score": self.points(),
             "execution_time": time_s.ceil() as u64,
             "test_output_format": "text",
             "test_name_format": "text",
             "stdout_visibility": "hidden",
             "tests": tests,
-        });
-        format!("{document:#}\n")
+        })
     }
 }

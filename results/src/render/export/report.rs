@@ -156,7 +156,7 @@ impl ReportCase {
             time_s: grade.items.iter().map(|item| item.time_s).sum(),
             parts: grade.items.iter().map(ItemResult::decided_points).collect(),
             not_graded: grade.score().is_none(),
-            ..Self::new(&submission.name, grade.verdict, &submission.first_failure())
+            ..Self::new(&submission.label(), grade.verdict, &submission.note())
         };
         case.with_evidence(grade.items.iter().find_map(ItemResult::failed_run))
     }

@@ -59,7 +59,7 @@ fn gradescope_report_has_scores_and_visibility() {
     });
     let schema = json!({"properties": {"tests": {"items": test}, "output": false}});
 
-    let document = assert_valid(&report.to_gradescope(), &schema);
+    let document = assert_valid(&report.to_gradescope().to_string(), &schema);
     assert_eq!(document["score"], grade.points);
     assert_eq!(document["tests"][0]["visibility"], "after_due_date");
 }
@@ -74,7 +74,7 @@ fn exports_show_steps() {
     let report = TestReport::from_outcome(&CommandOutcome::from_run(&run));
     for text in [
         report.to_annotations(),
-        report.to_gradescope(),
+        report.to_gradescope().to_string(),
         report.to_markdown(usize::MAX),
     ] {
         assert!(text.contains(STEP), "{text}");

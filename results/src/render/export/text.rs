@@ -4,7 +4,7 @@ use super::markdown::{code_block, escape_markdown, render_block};
 use super::report::{ReportCase, TestReport};
 use super::reproduction::reproduction_section;
 use crate::document::EvidenceMessage;
-use crate::quote::{escape_and_truncate_middle, escape_control};
+use crate::quote::{escape_and_truncate_middle, escape_formula};
 
 /// The maximum number of failures whose evidence is included in Markdown.
 const MAX_DETAILED_FAILURES: usize = 10;
@@ -93,18 +93,6 @@ impl TestReport {
 
 fn format_points(points: Option<u32>) -> String {
     points.map_or_else(String::new, |points| points.to_string())
-}
-
-/// Prevents CSV injection: spreadsheets evaluate a cell that starts like a formula.
-fn escape_formula(cell: &str) -> String {
-    let is_formula = cell
-        .trim_start_matches([' ', '\t', '"'])
-        .starts_with(['=', '+', '-', '@']);
-    if is_formula {
-        format!("'{}", escape_control(cell))
-    } else {
-        escape_control(cell).into_owned()
-    }
 }
 
 /// Writes a row whose cells cannot be taken for formulas.

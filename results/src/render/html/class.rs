@@ -12,7 +12,9 @@ use super::page::HtmlPage;
 use super::table::{Controls, table, table_script};
 use crate::document::ClassDocument;
 use crate::render::blocks::Block;
-use crate::render::blocks::class::{excused, mistakes, submission_table, undecided};
+use crate::render::blocks::class::{
+    adjustments, excused, mistakes, roster, submission_table, undecided,
+};
 
 /// The number of equal ranges in the histogram. A perfect score has an extra bar.
 const HISTOGRAM_RANGES: u64 = 10;
@@ -41,6 +43,7 @@ pub fn class_page(class: &ClassDocument, links: &LinkBase) -> HtmlPage {
             div.with-aside {
                 section {
                     div #undecided { (render(&undecided(class, usize::MAX))) }
+                    (render(&adjustments(class, usize::MAX)))
                     h2 { "Submissions" }
                     (table("submissions", &scores.head(), Controls::SortAndSearch, &rows))
                 }
@@ -54,6 +57,7 @@ pub fn class_page(class: &ClassDocument, links: &LinkBase) -> HtmlPage {
                             (render(rare))
                         }
                     }
+                    (render(&roster(class, usize::MAX)))
                     (render(excused(class, usize::MAX).as_slice()))
                     (pass_rates(class))
                 }

@@ -75,6 +75,7 @@ impl GradePage<'_> {
                 (headline(&about, grade.verdict, &score))
                 (points_bar(grade))
                 @if let Some(notice) = notice { p.notice { (notice) } }
+                @if let Some(text) = grade.describe_adjustment() { p.notice { (text) } }
                 @for error in grade.uncaught_warnings() { (uncaught_notice(error)) }
                 (self.item_table(&causes))
                 @for (number, cause) in (1..).zip(&causes) { (self.cause_section(number, cause)) }
@@ -200,7 +201,7 @@ fn points_bar(grade: &GradeDocument) -> Markup {
     let undecided: u32 = grade
         .items
         .iter()
-        .filter(|item| item.verdict == Verdict::Unknown)
+        .filter(|item| item.decided_points().is_none())
         .map(|item| item.max_points.saturating_sub(item.points))
         .sum();
     let lost = grade
