@@ -73,6 +73,7 @@ nav:
       - reference/services.md
       - reference/programs.md
       - reference/classes.md
+      - reference/limits.md
       - reference/test-commands.md
       - reference/formats.md
       - reference/histories.md

@@ -10,7 +10,7 @@ jobs:
       matrix:
         shard: [1, 2, 3, 4]
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - uses: OWNER/splitbrain@RELEASE
         with:
           command: campaign
@@ -21,7 +21,7 @@ jobs:
     if: always()
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v7
       - uses: OWNER/splitbrain@RELEASE
         with:
           command: campaign

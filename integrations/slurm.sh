@@ -3,16 +3,16 @@
 # A requeued shard resumes where it stopped. This directory must be shared by all machines.
 set -eu
 : "${4:?usage: slurm.sh SHARDS OUT (campaign FILE | grade SUITE --all DIR) [FLAGS]}"
-shards=$1
-export OUT="$2" COMMAND="$3"
+export SHARDS="$1" OUT="$2" COMMAND="$3"
 shift 2
 # Elsewhere in the project, the logs would count as inputs.
 mkdir -p runs/logs
 
-array=$(sbatch --parsable --array="1-$shards" --requeue --open-mode=append --output="runs/logs/%a" \
+array=$(sbatch --parsable --array="1-$SHARDS" --requeue --open-mode=append --output="runs/logs/%a" \
     /dev/stdin "$@" <<'END'
 #!/bin/sh
-exec splitbrain "$@" --shard auto --jobs "${SLURM_CPUS_PER_TASK:-1}" --out "$OUT/shards/$SLURM_ARRAY_TASK_ID"
+exec splitbrain "$@" --shard "$SLURM_ARRAY_TASK_ID/$SHARDS" --jobs "${SLURM_CPUS_PER_TASK:-1}" \
+    --out "$OUT/shards/$SLURM_ARRAY_TASK_ID"
 END
 )
 echo "$array"

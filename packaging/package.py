@@ -7,7 +7,7 @@ import gzip
 import hashlib
 import io
 import platform
-import shutil
+import re
 import subprocess
 import sys
 import tarfile
@@ -41,23 +41,30 @@ def printed(binary, *args):
     return subprocess.check_output([*emulator, binary, *args])
 
 
+def without_umask(entry):
+    entry.mode = 0o755 if entry.mode & 0o100 else 0o644
+    return entry
+
+
 def archive(binary, _version, licenses):
     """Builds the tarball. Its name has no version, so the latest release has a stable URL."""
     path = binary.with_name(f"splitbrain-{machine_of(binary)}-linux.tar.gz")
     with tarfile.open(path, "w:gz") as packed:
-        packed.add(binary, binary.name)
+        packed.add(binary, binary.name, filter=without_umask)
         for name, data in licenses.items():
             entry = tarfile.TarInfo(name)
             entry.size, entry.mtime = len(data), binary.stat().st_mtime
             packed.addfile(entry, io.BytesIO(data))
         for example in EXAMPLES:
-            packed.add(ROOT / example, example)
+            packed.add(ROOT / example, example, filter=without_umask)
     return path
 
 
 def wheel(binary, version, licenses):
     """Builds a wheel whose only script is the binary. It is static, so it works with any libc."""
     systems = [f"manylinux_2_17_{machine_of(binary)}", f"musllinux_1_1_{machine_of(binary)}"]
+    # Python writes 0.2.0-rc.1 as 0.2.0rc1.
+    version = re.sub(r"-(a|b|rc)[a-z]*\.?", r"\1", version)
     name = f"splitbrain-{version}"
     tags = "".join(f"Tag: py3-none-{system}\n" for system in systems)
     files = {
@@ -87,6 +94,8 @@ def wheel(binary, version, licenses):
 def deb(binary, version, licenses):
     """Builds the Debian package, including the man page and shell completions."""
     machine = DEBIAN_MACHINES[machine_of(binary)]
+    # Debian sorts 0.2.0~rc.1 before 0.2.0.
+    version = version.replace("-", "~")
     files = {
         "DEBIAN/control": (
             f"Package: splitbrain\nVersion: {version}\nArchitecture: {machine}\nSection: devel\n"
@@ -105,7 +114,8 @@ def deb(binary, version, licenses):
         for inner, data in files.items():
             (tree / inner).parent.mkdir(parents=True, exist_ok=True)
             (tree / inner).write_bytes(data)
-        shutil.copymode(binary, tree / "usr/bin/splitbrain")
+        for entry in [tree, *tree.rglob("*")]:
+            entry.chmod(0o755 if entry.is_dir() or entry.parent.name == "bin" else 0o644)
         subprocess.check_output(["dpkg-deb", "--root-owner-group", "-Zxz", "--build", tree, path])
     return path
 

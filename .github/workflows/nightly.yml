@@ -12,7 +12,7 @@ jobs:
     outputs:
       jobs: ${{ steps.list.outputs.jobs }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - id: list
         run: echo "jobs=$(.ci/nightly names | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
   run:
@@ -28,11 +28,11 @@ jobs:
       image: rust:1.95-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           # The benchmark builds an earlier commit.
           fetch-depth: 0
       - uses: taiki-e/install-action@nextest
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - run: git config --global --add safe.directory '*'
       - run: apt-get -q update && make nightly JOB=${{ matrix.job }}

@@ -122,6 +122,7 @@ levels! {
                 next (CC in Bouajjani et al., 2017).",
         }
         Pram = "pram" {
+            aliases: ["PRAM"],
             adjective: "PRAM-consistent",
             implies: [ReadYourWrites, MonotonicReads, MonotonicWrites],
             description: "each client's writes are seen in the order it made them",

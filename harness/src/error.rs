@@ -48,6 +48,17 @@ impl FatalError {
         let message = format!("invalid {kind} file {name}:\n\n{errors}");
         Self::new(Exit::Config, message)
     }
+
+    /// Creates the error for the input file `name`, which is missing or is not text.
+    pub(crate) fn unreadable(name: impl std::fmt::Display, error: &std::io::Error) -> Self {
+        use std::io::ErrorKind::{FileTooLarge, InvalidData};
+
+        let exit = match error.kind() {
+            FileTooLarge | InvalidData => Exit::BadData,
+            _ => Exit::NoInput,
+        };
+        Self::new(exit, format!("{name}: {error}"))
+    }
 }
 
 impl From<IsolationError> for FatalError {

@@ -27,6 +27,7 @@ mod fairness;
 mod faults;
 mod grading;
 mod guesses;
+mod inputs;
 mod limits;
 mod matrix;
 mod protocol;

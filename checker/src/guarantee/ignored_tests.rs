@@ -17,14 +17,6 @@ fn argument_of_get_points_to_the_key() {
 }
 
 #[test]
-fn other_name_for_the_outcome_is_named() {
-    let text = r#"{"client":0,"f":"put","input":1,"output":null,"start":1,"end":2}
-        {"client":0,"f":"put","input":2,"output":null,"start":3,"end":4,"err":"timeout"}
-        {"client":0,"f":"get","input":null,"output":1,"start":5,"end":6}"#;
-    insta::assert_snapshot!(notes(ModelKind::Register, text));
-}
-
-#[test]
 fn unused_argument_is_named() {
     for (model, function, output) in [
         (ModelKind::Counter, "read", "0"),
@@ -49,7 +41,7 @@ fn unused_field_is_named_in_every_format() {
 {"process":0,"type":"ok","f":"get",FIELD}"#;
     let field_name = regex::Regex::new(r#""([\w-]+)":"#).unwrap();
     for (template, names) in [
-        (operation, ["status", "time", "value", "function", "final"]),
+        (operation, ["host", "time", "value", "function", "final"]),
         (events, ["message", "result", "start", "key", "error"]),
     ] {
         for name in names {

@@ -4,7 +4,45 @@ use crate::formatting::truncate;
 
 /// The number of fields that a report names.
 const MAX_FIELDS: usize = 16;
-const MAX_NAME_CHARS: usize = 40;
+pub(super) const MAX_NAME_CHARS: usize = 40;
+
+/// The words for the outcome of an operation, whether they name a field or are its value.
+const OUTCOME_WORDS: [&str; 21] = [
+    "abort",
+    "aborted",
+    "acked",
+    "code",
+    "committed",
+    "crashed",
+    "err",
+    "error",
+    "exception",
+    "fail",
+    "failed",
+    "failure",
+    "indeterminate",
+    "ok",
+    "outcome",
+    "status",
+    "succeeded",
+    "success",
+    "successful",
+    "timedout",
+    "timeout",
+];
+
+/// Returns whether the last word of a field's `name`, or its `text`, is about an outcome.
+pub(super) fn is_about_outcome(name: &str, text: Option<&str>) -> bool {
+    let is_outcome = |word: &str| {
+        OUTCOME_WORDS
+            .iter()
+            .any(|known| known.eq_ignore_ascii_case(word))
+    };
+    let name = name.trim_end_matches('?');
+    let last_part = name.rsplit(['_', '-', ' ']).next().unwrap_or(name);
+    let last_capital = name.rfind(|c: char| c.is_ascii_uppercase()).unwrap_or(0);
+    is_outcome(last_part) || is_outcome(&name[last_capital..]) || text.is_some_and(is_outcome)
+}
 
 /// The fields that the reader has ignored.
 #[derive(Debug, Clone, Default)]
@@ -51,7 +89,7 @@ fn advice(name: &str) -> Option<&'static str> {
         "k" | "object" => "The field `key` selects an object.",
         "ts" | "timestamp" => "Times belong in `time`, or in `start` and `end`.",
         "last" | "final" => "A final read has `final` set to true.",
-        "err" | "error" | "exception" | "ok" | "outcome" | "status" | "success" | "timeout" => {
+        _ if is_about_outcome(name, None) => {
             "Set `type` to `fail` if the operation had no effect, or to `info` if that is unknown."
         }
         "arg" | "args" | "in" | "input" | "out" | "output" | "result" | "val" | "value" => {

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use protocol::{BodyHeader, Request, init_request};
-use workloads::event::{MessageEventKind, NodeEventKind, Problem, Symptom};
+use protocol::{BodyHeader, RawValue, Request, init_request};
+use workloads::event::{Excerpt, Exchange, MessageEventKind, NodeEventKind, Problem, Symptom};
 use workloads::scenario::Role;
 
 use super::Engine;
@@ -27,6 +27,7 @@ struct PendingRequest {
     incarnation: u32,
     is_init: bool,
     reply_kind: String,
+    body: Arc<RawValue>,
 }
 
 impl PendingRequest {
@@ -109,17 +110,18 @@ impl Engine<'_> {
     ) {
         self.admin.destinations.push(node);
         let msg_id = self.admin.destinations.len() as u64;
+        let body = Arc::from(request.to_raw(msg_id));
         let pending = PendingRequest {
             node,
             incarnation: self.nodes[node].incarnation,
             is_init,
             reply_kind: reply_kind.to_owned(),
+            body: Arc::clone(&body),
         };
         self.admin.pending.insert(msg_id, pending);
 
         let src = Arc::clone(&self.admin.id);
         let dest = self.cx.name(self.plan.layout.node_of(node));
-        let body = Arc::from(request.to_raw(msg_id));
         let message = self.cx.new_message(src, dest, body, false);
         self.cx
             .record_message(MessageEventKind::Send, &message, None);
@@ -138,6 +140,7 @@ impl Engine<'_> {
             incarnation,
             is_init,
             reply_kind,
+            body,
         }) = self.take_admin_request(from, message, in_reply_to)
         else {
             return;
@@ -171,9 +174,31 @@ impl Engine<'_> {
         }
         if is_init {
             self.on_node_initialized(node);
-        } else if self.admin.pending_setup(node, incarnation).is_none() {
+            return;
+        }
+        self.check_setup_fields(node, &body, message);
+        if self.admin.pending_setup(node, incarnation).is_none() {
             self.mark_node_ready(node);
         }
+    }
+
+    /// Reports an extra field in the response to a setup request. It ends a test of Maelstrom.
+    fn check_setup_fields(&mut self, node: usize, request: &RawValue, response: &Message) {
+        let Some(field) = self.clients.find_extra_field(response) else {
+            return;
+        };
+        let problem = if self.plan.options.lenient {
+            Problem::RejectedReply
+        } else {
+            Problem::ExtraField
+        };
+        let exchange = Exchange {
+            request: Excerpt::new(request.get().as_bytes()),
+            response: response.excerpt(),
+        };
+        let symptom = Symptom::ExtraField { exchange, field };
+        let details = ProblemDetails::message(Some(response.id));
+        self.cx.report_problem(node, problem, symptom, details);
     }
 
     /// Removes and returns the admin request that a response belongs to. If `in_reply_to` is wrong

@@ -361,6 +361,7 @@ impl<'a> Engine<'a> {
             Timer::LeaseExpiry(client) => self.clients.on_lease_expired(cx, nodes, client),
             Timer::Link(from, to) => self.deliver_due(from, to),
             Timer::ReadyTimeout(node, incarnation) => self.on_ready_timeout(node, incarnation),
+            Timer::BarrierEnd(node) => self.end_barrier(node),
             Timer::FaultStart(fault) => self.start_fault(fault),
             Timer::TriggerArmed(fault) => self.nemesis.arm_trigger(cx, fault),
             Timer::TriggerTimeout(fault) => {

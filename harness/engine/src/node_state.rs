@@ -27,6 +27,8 @@ pub(super) struct Node {
     pub(super) role: Role,
     pub(super) state: NodeState,
     pub(super) paused: bool,
+    /// Whether it gets messages while the run is still booting.
+    pub(super) is_past_barrier: bool,
     /// Whether a disk error has hit the data on its host, and no restart has checked that yet.
     pub(super) needs_recovery_check: bool,
     /// Whether the process has been asked to exit at the end of the run.
@@ -105,6 +107,7 @@ impl Node {
             role: cx.plan.layout.processes[index].role,
             state: NodeState::Queued,
             paused: false,
+            is_past_barrier: false,
             needs_recovery_check: false,
             has_received_sigterm: false,
             is_stopping: false,
@@ -172,7 +175,7 @@ impl Node {
 
     /// Returns whether messages must be held: the node is paused, or the run is still booting.
     fn should_hold(&self, cx: &Context<'_>) -> bool {
-        self.paused || cx.phase == Phase::Boot
+        self.paused || (cx.phase == Phase::Boot && !self.is_past_barrier)
     }
 
     /// Delivers a message, unless it must be held or the node is unreachable.

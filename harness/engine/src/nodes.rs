@@ -11,7 +11,7 @@ use super::diagnose::infinite_loop::{self, Computation};
 use super::node_state::{Node, NodeState, is_host_down};
 use super::phases::Phase;
 use super::recorder::{Message, ProblemDetails};
-use super::{Engine, ExitInfo};
+use super::{Engine, ExitInfo, NS_PER_MS, Timer};
 
 impl Engine<'_> {
     /// Starts queued nodes, up to the limit on nodes between spawn and `init_ok`.
@@ -70,6 +70,7 @@ impl Engine<'_> {
             Role::Node => {
                 let request = self.init_request(node, &self.plan.layout.workload_node_ids());
                 self.send_admin_request(node, &request, true, "init_ok");
+                self.schedule_barrier_end(node);
             }
             Role::Server => self.update_readiness(node),
             Role::Task => self.nodes[node].state = NodeState::Up,
@@ -79,6 +80,28 @@ impl Engine<'_> {
         // A pause may have begun while the process was down.
         if self.nemesis.keeps_paused(node) {
             self.nodes[node].pause(&mut self.cx);
+        }
+    }
+
+    /// A node may need its peers to respond to `init`, so messages are held for only half of that
+    /// timeout. Maelstrom does not hold them at all.
+    fn schedule_barrier_end(&mut self, node: usize) {
+        let options = &self.plan.options;
+        if self.cx.phase == Phase::Boot {
+            let delay_ms = if options.lenient {
+                0
+            } else {
+                options.init_timeout / 2
+            };
+            self.cx
+                .schedule_in(delay_ms * NS_PER_MS, Timer::BarrierEnd(node));
+        }
+    }
+
+    pub(super) fn end_barrier(&mut self, node: usize) {
+        if self.cx.phase == Phase::Boot {
+            self.nodes[node].is_past_barrier = true;
+            self.nodes[node].release_held(&mut self.cx);
         }
     }
 

@@ -25,6 +25,8 @@ pub(super) enum Timer {
     Link(usize, usize),
     /// The time to become ready, or for a task to exit, expires for this node and incarnation.
     ReadyTimeout(usize, u32),
+    /// This node gets messages, even if other nodes have yet to respond to `init`.
+    BarrierEnd(usize),
     /// A fault starts.
     FaultStart(FaultId),
     /// A fault starts to wait for a message.

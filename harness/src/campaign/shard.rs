@@ -68,6 +68,11 @@ pub(crate) enum DetectShardError {
     },
     #[error("{origin} do not describe a valid shard")]
     OutOfRange { origin: String },
+    #[error(
+        "this job array does not count from 0 or 1 without gaps, so it may be a part of the \
+         shards. Name the shard, as in --shard $SLURM_ARRAY_TASK_ID/8"
+    )]
+    PartialArray,
 }
 
 fn list_index_vars(schedulers: &[Scheduler]) -> String {
@@ -111,18 +116,21 @@ pub(crate) fn detect_shard(
     let index = parse_var(index_var)?;
     let count = parse_var(count_var)?;
 
-    // A Slurm job array can have any first index and step.
-    let mut step = 1;
+    let origin = format!("{index_var}={index} and {count_var}={count} ({name})");
+    // Slurm counts only the tasks that were submitted together, which may be some of the shards.
     if name == SLURM {
         first_index = parse_var("SLURM_ARRAY_TASK_MIN").unwrap_or(first_index);
-        step = parse_var("SLURM_ARRAY_TASK_STEP").unwrap_or(1).max(1);
+        let last_index = parse_var("SLURM_ARRAY_TASK_MAX").ok();
+        let has_gaps = last_index.is_some_and(|last| last.abs_diff(first_index) >= count);
+        if first_index > 1 || has_gaps {
+            return Err(DetectShardError::PartialArray);
+        }
     }
 
-    let origin = format!("{index_var}={index} and {count_var}={count} ({name})");
     let Some(offset) = index.checked_sub(first_index) else {
         return Err(DetectShardError::OutOfRange { origin });
     };
-    let number = u64::from(offset / step) + 1;
+    let number = u64::from(offset) + 1;
     match format!("{number}/{count}").parse() {
         Ok(shard) => Ok((shard, format!("shard {shard}, from {origin}"))),
         Err(_) => Err(DetectShardError::OutOfRange { origin }),
@@ -142,9 +150,18 @@ mod tests {
             ),
             ("JOB_COMPLETION_INDEX=1 SPLITBRAIN_SHARDS=4", "shard 2/4"),
             (
-                "SLURM_ARRAY_TASK_ID=9 SLURM_ARRAY_TASK_COUNT=3 SLURM_ARRAY_TASK_MIN=5 \
-                 SLURM_ARRAY_TASK_STEP=2",
+                "SLURM_ARRAY_TASK_ID=3 SLURM_ARRAY_TASK_COUNT=3 SLURM_ARRAY_TASK_MIN=1 \
+                 SLURM_ARRAY_TASK_MAX=3",
                 "shard 3/3",
+            ),
+            (
+                "SLURM_ARRAY_TASK_ID=3 SLURM_ARRAY_TASK_COUNT=4 SLURM_ARRAY_TASK_MIN=1 \
+                 SLURM_ARRAY_TASK_MAX=7",
+                "a part of the shards",
+            ),
+            (
+                "SLURM_ARRAY_TASK_ID=3 SLURM_ARRAY_TASK_COUNT=1 SLURM_ARRAY_TASK_MIN=3",
+                "a part of the shards",
             ),
             (
                 "JOB_COMPLETION_INDEX=1",

@@ -43,7 +43,7 @@ pub fn main() -> ExitCode {
     std::panic::set_hook(Box::new(terminal::print_panic));
     // Exits with code 2 on a usage error, and with code 0 after printing help or the version.
     let matches = output::help::get_matches(Cli::command);
-    let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+    let mut cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     record_seed_notation(&matches);
     cli.color.apply();
     // `node` and `variant` run as programs under test. The harness records their stderr, so do not
@@ -52,7 +52,7 @@ pub fn main() -> ExitCode {
         logging::init();
     }
 
-    let exit = match catch_internal(|| run(&cli, &matches)) {
+    let exit = match catch_internal(|| run(&mut cli, &matches)) {
         Ok(exit) => exit,
         Err(FatalError { exit, message }) => {
             terminal::eprintln(&format!("splitbrain: {message}"));
@@ -158,7 +158,10 @@ fn fills_caches(command: &Command) -> bool {
     )
 }
 
-fn run(cli: &Cli, matches: &ArgMatches) -> Result<Exit, FatalError> {
+fn run(cli: &mut Cli, matches: &ArgMatches) -> Result<Exit, FatalError> {
+    if let Command::Test(args) = &mut cli.command {
+        args.adopt_words()?;
+    }
     let output = output::Output::new(cli.quiet, cli.verbose);
     outputs::check(matches)?;
     record_outputs(&cli.command);

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use results::Exit;
 use sandbox::lookup;
+use workloads::event::StartError;
 
 use super::FatalError;
 use crate::prepare::{BuildOptions, PrepareErrorKind, prepare_program};
@@ -57,6 +58,26 @@ pub(crate) fn refuse_ambiguous_name(bin: &Path, dir: &Path) -> Result<(), FatalE
         )));
     }
     Ok(())
+}
+
+/// Fails if `--bin` names nothing. That is a mistake in the command, and not in a program.
+pub(crate) fn require_file(given: &Program, settings: &Settings) -> Result<(), FatalError> {
+    // These name a part of a project.
+    if given.bin.to_string_lossy().contains(['#', '{']) {
+        return Ok(());
+    }
+    match given
+        .to_absolute(Path::new("."), settings)
+        .validate(settings)
+    {
+        Err(error @ (StartError::NotFound { .. } | StartError::NotInPath { .. })) => {
+            Err(FatalError::new(
+                Exit::NoInput,
+                format!("--bin: {}", error.describe_with_hint()),
+            ))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Returns the usage error for a missing `--bin`.

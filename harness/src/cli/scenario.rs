@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use results::Exit;
 use sandbox::lookup;
+use workloads::loader::is_toml_name;
 use workloads::loader::{FileLoader, is_scenario_file};
 use workloads::scenario::{BUILT_IN, COMMAND_NAME, built_in};
 use workloads::{Scenario, scenario_by_name, scenario_of, workload_names};
@@ -46,7 +47,7 @@ fn load_with_files(
     settings: &Settings,
 ) -> Result<Arc<Scenario>, FatalError> {
     let path = base.join(name);
-    let is_path = name.ends_with(".toml") || name.contains('/');
+    let is_path = is_toml_name(name) || name.contains('/');
     if !is_path && let Ok(scenario) = scenario_by_name(name) {
         return Ok(Arc::clone(scenario));
     }
@@ -61,8 +62,8 @@ fn load_with_files(
 
     let text = settings
         .sources
-        .read_to_string(&path)
-        .map_err(|error| FatalError::new(Exit::NoInput, format!("{name}: {error}")))?;
+        .read_text(&path)
+        .map_err(|error| FatalError::unreadable(name, &error))?;
     if !is_scenario_file(&text) && workloads::loader::is_workload_file(&text) {
         return Ok(scenario_of(&workload::find(loader, base, name, settings)?));
     }
@@ -145,7 +146,7 @@ pub(crate) fn load_workload(
 ) -> Result<Arc<Scenario>, FatalError> {
     match workloads::workload_by_name(name) {
         Ok(workload) => Ok(scenario_of(workload)),
-        Err(_) if built_in(name).is_some() || name.ends_with(".toml") => {
+        Err(_) if built_in(name).is_some() || is_toml_name(name) => {
             load(&FileLoader::default(), base, name, settings)
         }
         Err(error) => Err(names::wrong_kind_error(name, "workload").unwrap_or(error.into())),

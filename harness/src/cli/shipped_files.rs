@@ -167,7 +167,7 @@ fn read_tree(
         *remaining_bytes = remaining_bytes
             .checked_sub(entry.metadata()?.len())
             .ok_or_else(unsuitable)?;
-        let text = match settings.sources.read_to_string(entry.path()) {
+        let text = match settings.sources.read_verbatim(entry.path()) {
             Err(error) if error.kind() == io::ErrorKind::InvalidData => return Err(unsuitable()),
             result => result?,
         };

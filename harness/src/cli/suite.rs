@@ -7,6 +7,7 @@ use results::Exit;
 use sandbox::lookup;
 use serde::{Deserialize, Serialize};
 use workloads::loader::FileLoader;
+use workloads::loader::is_toml_name;
 use workloads::options::unknown_name_message;
 use workloads::suite::{BUILT_IN, Item, ItemKind, Suite, built_in};
 use workloads::{loader, workload_by_name, workload_names};
@@ -48,8 +49,8 @@ pub(crate) fn load(name: &str, settings: &Settings) -> Result<Suite, FatalError>
 
     let text = settings
         .sources
-        .read_to_string(path)
-        .map_err(|error| FatalError::new(Exit::NoInput, format!("{name}: {error}")))?;
+        .read_text(path)
+        .map_err(|error| FatalError::unreadable(name, &error))?;
 
     let files = FileLoader::default();
     if loader::is_workload_file(&text) {
@@ -62,7 +63,7 @@ pub(crate) fn load(name: &str, settings: &Settings) -> Result<Suite, FatalError>
         |name: &str| scenario::load_for_suite(&files, base, name, settings).map_err(Box::from);
     let mut suite = match Suite::parse(&text, &find) {
         Ok(suite) => suite,
-        Err(_) if !name.ends_with(".toml") && text.parse::<toml::Table>().is_err() => {
+        Err(_) if !is_toml_name(name) && text.parse::<toml::Table>().is_err() => {
             return Err(not_a_suite_error(name));
         }
         Err(errors) => return Err(invalid_file(errors)),
@@ -83,7 +84,7 @@ fn not_a_suite_error(name: &str) -> FatalError {
 }
 
 fn is_path(name: &str) -> bool {
-    name.ends_with(".toml") || name.contains('/')
+    is_toml_name(name) || name.contains('/')
 }
 
 /// Resolves the relative paths in an item against `base`, the directory of the suite file.

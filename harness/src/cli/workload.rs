@@ -6,6 +6,7 @@ use std::sync::Arc;
 use checker::formatting::format_list;
 use results::Exit;
 use workloads::fault::Fault;
+use workloads::loader::is_toml_name;
 use workloads::loader::{FileLoader, find_model_path};
 use workloads::{Workload, workload_by_name};
 
@@ -22,15 +23,15 @@ pub(crate) fn find(
     name: &str,
     settings: &Settings,
 ) -> Result<Arc<Workload>, FatalError> {
-    if !name.ends_with(".toml") {
+    if !is_toml_name(name) {
         return Ok(Arc::clone(workload_by_name(name)?));
     }
 
     let path = base.join(name);
     let text = settings
         .sources
-        .read_to_string(&path)
-        .map_err(|error| FatalError::new(Exit::NoInput, format!("{name}: {error}")))?;
+        .read_text(&path)
+        .map_err(|error| FatalError::unreadable(name, &error))?;
     let text = settings
         .sources
         .remember(&path, Fact::SelfContainedText, || {

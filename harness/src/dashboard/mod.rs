@@ -7,11 +7,13 @@ mod live_index;
 mod reports;
 mod token;
 
+use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::{self, Query, State};
+use axum::http::uri::Authority;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::get;
@@ -67,8 +69,7 @@ async fn handle_request(
     Query(query): Query<DashboardQuery>,
     headers: HeaderMap,
 ) -> Response {
-    // Checking the `Host` header prevents DNS rebinding attacks.
-    if !matches!(host_name(&headers), Some("127.0.0.1" | "localhost")) {
+    if !is_addressed_directly(&headers) {
         return StatusCode::FORBIDDEN.into_response();
     }
     let full_path = path.map(|path| path.0).unwrap_or_default();
@@ -104,10 +105,17 @@ async fn handle_request(
     (page.status, Html(html)).into_response()
 }
 
-/// Returns the `Host` header without its port.
-fn host_name(headers: &HeaderMap) -> Option<&str> {
-    let host = headers.get(header::HOST)?.to_str().ok()?;
-    host.split(':').next()
+/// Returns whether the `Host` header is an address or `localhost`. Any other name may be a DNS
+/// rebinding attack.
+fn is_addressed_directly(headers: &HeaderMap) -> bool {
+    let host = headers
+        .get(header::HOST)
+        .map(|value| Authority::try_from(value.as_bytes()));
+    let Some(Ok(authority)) = host else {
+        return false;
+    };
+    let name = authority.host().trim_matches(['[', ']']);
+    name == "localhost" || name.parse::<IpAddr>().is_ok()
 }
 
 fn internal_error(error: &dyn std::fmt::Display) -> Page {

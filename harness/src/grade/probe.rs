@@ -1,6 +1,8 @@
 //! Tries a program on a few requests, to find out whether it implements a workload.
 
 use checker::Verdict;
+use checker::report::{Anomaly, AnomalyKind};
+use results::VerdictDocument;
 use workloads::event::{NodeEvent, NodeEventKind};
 use workloads::options::Concurrency;
 use workloads::random::Seed;
@@ -112,7 +114,7 @@ impl Prober {
             ProbeResult::NotStarted
         } else if op_counts.is_empty() || op_counts.values().any(|counts| counts.ok == 0) {
             ProbeResult::Started
-        } else if document.verdict == Verdict::Valid {
+        } else if does_the_task(&document) {
             ProbeResult::Passed
         } else {
             ProbeResult::Responded
@@ -123,6 +125,21 @@ impl Prober {
             summary: document.summary,
         })
     }
+}
+
+/// Returns whether a run has passed, or has failed only for the fields that Maelstrom rejects.
+fn does_the_task(run: &VerdictDocument) -> bool {
+    let is_formality = |anomaly: &Anomaly| {
+        matches!(
+            anomaly.kind,
+            AnomalyKind::DecimalNumber | AnomalyKind::RejectedReply
+        )
+    };
+    let mut failed = run
+        .checks
+        .iter()
+        .filter(|check| check.verdict() == Verdict::Invalid);
+    run.verdict != Verdict::Unknown && failed.all(|check| check.anomalies.iter().all(is_formality))
 }
 
 /// Returns the subcommands with which a single program may select `workload`.

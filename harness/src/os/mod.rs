@@ -97,6 +97,11 @@ pub(crate) fn list_dir(dir: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(paths)
 }
 
+/// Reads a file that a person has written, such as a suite.
+pub(crate) fn read_text(path: &Path) -> io::Result<String> {
+    checker::text::read(fs::File::open(path)?)
+}
+
 /// Returns the memory of this machine or container in bytes, if it is known.
 pub(crate) fn machine_memory_bytes() -> Option<u64> {
     const CGROUP_LIMIT_FILES: [&str; 2] = [

@@ -99,7 +99,12 @@ pub(super) fn find_rival<'a>(
         .map(|file| &file.path)
         .chain(&project.unsupported)
         .find(|path| **path != entry.path);
-    let may_be_tool = entry.language == Language::Shell && !is_conventional(entry, exercise);
+    let mut files = walk(&project.root)
+        .flatten()
+        .filter(|file| !file.file_type().is_dir());
+    let may_be_tool = entry.language == Language::Shell
+        && !is_conventional(entry, exercise)
+        && files.nth(1).is_some();
     rival.or(may_be_tool.then_some(&entry.path))
 }
 

@@ -96,6 +96,7 @@ impl Project {
 
         let root = &project.root.clone();
         let mut total_bytes = 0;
+        let mut other_sources = Vec::new();
         for entry in walk(root).take(MAX_ENTRIES).flatten() {
             let path = entry.path().strip_prefix(root).unwrap_or(root);
             if has_extension(path, &["h", "hpp"])
@@ -120,7 +121,7 @@ impl Project {
                     project.declared.push(file);
                 }
             } else if has_extension(path, &OTHER_LANGUAGES) && !has_own_interpreter(entry.path()) {
-                project.unsupported.get_or_insert(path.to_owned());
+                other_sources.push(path.to_owned());
             } else if let Some(language) = Language::detect_file(entry.path()) {
                 let file = project.load(path, language);
                 if language.is_script() || language.is_compiled() {
@@ -129,7 +130,18 @@ impl Project {
                 project.add_file(file);
             }
         }
+
+        project.unsupported = other_sources
+            .into_iter()
+            .find(|path| !project.is_script_module(path));
         project
+    }
+
+    /// Returns whether a script for an interpreter without a recipe names the file at `path`.
+    fn is_script_module(&self, path: &Path) -> bool {
+        let name = format!("/{}", path.file_name().unwrap_or_default().display());
+        let mut scripts = self.files.iter().filter(|file| file.is_other_script());
+        scripts.any(|script| script.text.contains(&name))
     }
 
     /// Adds a file, and the names under which it can be imported.
@@ -188,7 +200,7 @@ impl Project {
     /// Returns the parsed `package.json` in `dir`, or null.
     pub(super) fn package_json(&self, dir: &Path) -> Value {
         let text = self.read(&dir.join("package.json"));
-        serde_json::from_str(text.trim_start_matches('\u{feff}')).unwrap_or_default()
+        serde_json::from_str(&text).unwrap_or_default()
     }
 
     /// Returns the file that `scripts.start`, `bin` or `main` names in a `package.json`.
@@ -434,7 +446,7 @@ fn read_text(path: &Path, file: io::Result<File>) -> String {
     if let Some(file) = lookup::ok(path, file) {
         lookup::ok(path, file.take(MAX_TEXT_BYTES).read_to_end(&mut bytes));
     }
-    String::from_utf8_lossy(&bytes).into_owned()
+    checker::text::decode_lossy(&bytes).into_owned()
 }
 
 /// Returns the package that a Java source file declares.

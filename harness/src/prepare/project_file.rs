@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use results::run_dir::open_regular_file;
+use sandbox::lookup;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use workloads::syntax::TomlFile;
 
 use super::error::{PrepareError, PrepareErrorKind};
-use super::project::read_source;
 
 /// The name of the file, which is in the top directory of the project.
 pub const PROJECT_FILE: &str = "splitbrain.toml";
@@ -26,7 +27,13 @@ pub struct ProjectFile {
 impl ProjectFile {
     /// Reads the file in `root`. A missing file sets nothing.
     pub(super) fn load(root: &Path) -> Result<Self, PrepareError> {
-        let text = read_source(&root.join(PROJECT_FILE));
+        let path = root.join(PROJECT_FILE);
+        let text = match lookup::ok(&path, open_regular_file(&path, u64::MAX)) {
+            Some(file) => {
+                checker::text::read(file).map_err(|error| Self::error(&error.to_string()))?
+            }
+            None => String::new(),
+        };
         TomlFile::parse(&text, |_, project| project).map_err(|invalid| {
             // The reason must fit into a row of the class's table.
             let first = &invalid.errors[0];

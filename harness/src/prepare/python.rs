@@ -39,11 +39,7 @@ impl<'a> PythonNeeds<'a> {
             requirements = manifest.text;
         }
 
-        // PowerShell's `pip freeze >` writes UTF-16.
-        let requirements = requirements
-            .replace(['\0', '\u{fffd}'], "")
-            .trim()
-            .to_owned();
+        let requirements = requirements.trim().to_owned();
         if min_minor == 0 && requirements.is_empty() {
             return None;
         }

@@ -1,13 +1,16 @@
 //! Writes a safe copy of untrusted files. Directories and archives both go through [`Stager`], so
 //! the same limits and repairs apply to them.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fs::{self, File, Permissions};
 use std::io::{self, Read};
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 use std::time::SystemTime;
 
+use regex::bytes::Regex;
 use results::run_dir::{open_regular_file, remove_tree};
 use results::untrusted::UntrustedDir;
 use sandbox::lookup;
@@ -272,15 +275,17 @@ fn quota_exceeded(message: String) -> io::Error {
 /// Converts the CRLF line endings of a script, which shells and the kernel reject. Returns whether
 /// the file is a script or a native executable.
 fn repair_program(path: &Path, bytes: u64) -> io::Result<bool> {
+    static CRLF: LazyLock<Regex> = LazyLock::new(|| Regex::new("\r\n").expect("it is valid"));
+
     let mut head = Vec::new();
     File::open(path)?.take(4).read_to_end(&mut head)?;
     let is_script = head.starts_with(b"#!") || has_extension(path, &["sh"]);
     if is_script
         && bytes <= MAX_SCRIPT_BYTES
-        && let Some(text) = lookup::ok(path, fs::read_to_string(path))
-        && text.contains("\r\n")
+        && let Some(script) = lookup::ok(path, fs::read(path))
+        && let Cow::Owned(repaired) = CRLF.replace_all(&script, b"\n")
     {
-        fs::write(path, text.replace("\r\n", "\n"))?;
+        fs::write(path, repaired)?;
     }
     Ok(is_script || head == b"\x7fELF")
 }

@@ -148,8 +148,8 @@ fn suite_of(workloads: [&str; 2], time_limit_s: u32) -> String {
     let mut suite = "suite = { name = 's', title = 't' }\n".to_owned();
     for (number, workload) in workloads.iter().enumerate() {
         suite += &format!(
-            "[[item]]\nid = '{workload}-{number}'\npoints = 5\nkind = 'run'\nworkload = '{workload}'\n\
-             node_count = 1\ntime_limit = {time_limit_s}\n"
+            "[[item]]\nid = '{workload}-{number}'\npoints = 5\nkind = 'run'\n\
+             workload = '{workload}'\nnode_count = 1\ntime_limit = {time_limit_s}\n"
         );
     }
     suite

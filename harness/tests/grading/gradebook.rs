@@ -12,7 +12,7 @@ suite = { name = "lab", title = "Lab" }
 id = "init"
 points = 1
 kind = "transcript"
-input = '{"src":"c0","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}'
+input = '{"src":"c0","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1"}}'
 output = '{"type":"init_ok"}'
 
 [[item]]
@@ -95,7 +95,7 @@ fn moodle_worksheet_and_feedback_also_come_from_merged_shards() {
 
     env.assert_succeeds(
         "for i in 1 2; do
-             splitbrain grade suite.toml --all moodle --roster sheet.csv --shard $i/2 --out s/$i || exit
+             splitbrain grade suite.toml --all moodle --roster sheet.csv --shard $i/2 --out s/$i
          done
          splitbrain grade --merge s/* --roster sheet.csv --gradebook up.csv --feedback pages",
     );

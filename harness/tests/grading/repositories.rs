@@ -12,7 +12,8 @@ seen = []
 for m in map(json.loads, sys.stdin):
     b = m["body"]
     seen += [b["message"]] if b["type"] == "broadcast" else []
-    body = {"type": b["type"] + "_ok", "in_reply_to": b["msg_id"], "messages": seen}
+    body = {"type": b["type"] + "_ok", "in_reply_to": b["msg_id"]}
+    body.update({"messages": seen} if b["type"] == "read" else {})
     print(json.dumps({"src": m["dest"], "dest": m["src"], "body": body}), flush=True)
 "#;
 

@@ -111,13 +111,6 @@ fn script_without_execute_permission_is_started() {
 }
 
 #[test]
-fn missing_file_suggests_similar_name() {
-    let mut node = Program::from_source("node.sh", SILENT_NODE);
-    node.path = node.dir().join("nod.sh");
-    assert_start_fails(&node, &["does not exist", "did you mean", "node.sh"]);
-}
-
-#[test]
 fn missing_shebang_suggests_one() {
     let node = Program::from_source("node.pl", "print 1;\n");
     assert_start_fails(&node, &["node.pl", "#!/usr/bin/env perl"]);

@@ -5,6 +5,7 @@ mod bodies;
 mod crashes;
 mod init;
 mod lines;
+mod maelstrom;
 mod numbers;
 mod responses;
 mod volume;

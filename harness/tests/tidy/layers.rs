@@ -13,8 +13,8 @@ use super::sources::{SourceFile, rust_sources};
 const LAYERS: &[(&str, &str)] = &[
     (
         "checker",
-        "formatting budget delta_debug level interface history report linearizability custom \
-         eventual models consistency txn guarantee testing",
+        "formatting text budget delta_debug level interface history report linearizability \
+         custom eventual models consistency txn guarantee testing",
     ),
     (
         "workloads",

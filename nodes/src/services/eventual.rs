@@ -9,10 +9,9 @@ use serde_json::Value;
 use super::CommandOutcome;
 use crate::state_machine::kv::{command_key, eval_register_command};
 
-/// An eventually consistent store with the same random behavior as Maelstrom's `lww-kv`. Before
-/// each command, one random replica is merged into another, possibly itself. The command then runs
-/// on an independently chosen replica. Reads can therefore go back in time, and an acknowledged
-/// write can lose to an earlier one.
+/// An eventually consistent store. Before each command, one random replica is merged into another,
+/// possibly itself. The command then runs on an independently chosen replica. Reads can therefore
+/// go back in time, and an acknowledged write can lose to an earlier one.
 #[derive(Debug)]
 pub(super) struct EventualKv {
     rng: ChaCha8Rng,

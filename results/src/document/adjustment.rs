@@ -80,7 +80,8 @@ impl GradeDocument {
         } else {
             ""
         };
-        let (changes, reason) = (format_list(&changes), &adjustment.reason);
+        let changes = format_list(&changes);
+        let reason = &adjustment.reason;
         Some(format!("The staff has set {changes}{time}: {reason}"))
     }
 }

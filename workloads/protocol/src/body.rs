@@ -1,6 +1,7 @@
 //! Message bodies: the header fields that all of them share, and client requests.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -24,7 +25,7 @@ pub struct BodyHeader<'a> {
 }
 
 /// The unparsed header fields.
-#[derive(Default, Deserialize)]
+#[derive(Deserialize)]
 struct RawHeader<'a> {
     #[serde(rename = "type", borrow, default)]
     kind: Option<&'a RawValue>,
@@ -32,6 +33,21 @@ struct RawHeader<'a> {
     msg_id: Option<&'a RawValue>,
     #[serde(borrow, default)]
     in_reply_to: Option<&'a RawValue>,
+}
+
+impl<'a> RawHeader<'a> {
+    /// Reads a body in which a field is repeated, which the derived parser refuses.
+    #[cold]
+    fn from_map(body: &'a RawValue) -> Self {
+        let fields: BTreeMap<String, Option<&RawValue>> =
+            serde_json::from_str(body.get()).unwrap_or_default();
+        let field = |name: &str| fields.get(name).copied().flatten();
+        Self {
+            kind: field("type"),
+            msg_id: field("msg_id"),
+            in_reply_to: field("in_reply_to"),
+        }
+    }
 }
 
 /// A string that is borrowed from the input unless it contains escape sequences.
@@ -48,11 +64,11 @@ impl<'a> BodyHeader<'a> {
     /// Parses the header fields of `body`.
     ///
     /// This never fails, because nodes may send each other any object. A `type` that is not a
-    /// string is treated as missing. If a header field occurs twice, all three are treated as
-    /// missing.
+    /// string is treated as missing. If a field occurs twice, the last counts, as in a [`Body`].
     #[must_use]
     pub fn parse(body: &'a RawValue) -> Self {
-        let raw: RawHeader<'a> = serde_json::from_str(body.get()).unwrap_or_default();
+        let raw: RawHeader<'a> =
+            serde_json::from_str(body.get()).unwrap_or_else(|_| RawHeader::from_map(body));
         Self {
             kind: raw.kind.and_then(parse_string),
             msg_id: raw.msg_id,

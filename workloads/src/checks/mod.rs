@@ -427,7 +427,12 @@ fn standard_checks(
     let problems = |name, category| -> Box<dyn Monitor> {
         Box::new(problems::ProblemCheck::new(name, category, layout))
     };
-    let protocol = problems("protocol", ProblemCategory::Protocol);
+    let mut protocol = problems::ProblemCheck::new("protocol", ProblemCategory::Protocol, layout);
+    if options.lenient && scenario.workload.is_from_maelstrom() {
+        // For Maelstrom, 3.0 is neither an integer nor equal to 3.
+        protocol = protocol.with_others(&[Problem::DecimalNumber]);
+    }
+    let protocol: Box<dyn Monitor> = Box::new(protocol);
     let crash = problems("crash", ProblemCategory::Crash);
     let progress = Box::new(progress::ProgressCheck::new(scenario, options));
     let start = problems("start", ProblemCategory::Start);

@@ -198,7 +198,7 @@ impl ProblemCheck {
             } else {
                 &format!("{count} times")
             };
-            text += &format!(" Note (seen {times}): {}", problem.kind().meaning());
+            text += &format!(" Warning (seen {times}): {}", problem.kind().meaning());
         }
         text
     }

@@ -219,7 +219,8 @@ fn note_is_reported_without_failing() {
     assert_eq!(protocol.verdict(), Verdict::Valid);
     insta::assert_snapshot!(
         protocol.summary,
-        @"No protocol violations. Note (seen 2 times): A request received more than one response."
+        @"No protocol violations. Warning (seen 2 times): A request received more than one \
+          response."
     );
 }
 

@@ -69,6 +69,9 @@ impl ProblemEvent {
             Symptom::FieldEncoding { exchange, field } => {
                 self.describe_encoding(&exchange.describe(node), field)
             }
+            Symptom::ExtraField { exchange, field } => {
+                format!("Unexpected field `{field}`: {}.", exchange.describe(node))
+            }
             Symptom::NotReading => format!(
                 "{node} does not read its stdin fast enough. Its queue filled up, and messages to \
                  it were dropped."
@@ -246,6 +249,7 @@ impl ProblemEvent {
                 format!("{exchange}, in which `{field}` has a decimal point.")
             }
             Problem::OmittedField => format!("{exchange}, in which `{field}` is missing."),
+            Problem::RejectedReply => format!("Missing field `{field}`: {exchange}."),
             _ => format!(
                 "Malformed response: {exchange}. The required field `{field}` is missing from \
                  every response."

@@ -52,9 +52,10 @@ impl ExitSummary {
             return status.to_string();
         }
 
-        match &self.last_line {
-            Some(line) => format!("{status} (last line of stderr: `{line}`)"),
-            None => format!("{status} (stderr was empty)"),
+        match (&self.last_line, self.restriction) {
+            (Some(line), Some(hint)) => format!("{status} (last line of stderr: `{line}`; {hint})"),
+            (Some(line), None) => format!("{status} (last line of stderr: `{line}`)"),
+            (None, _) => format!("{status} (stderr was empty)"),
         }
     }
 
@@ -85,6 +86,9 @@ pub enum SandboxRestriction {
     /// Only some directories are readable.
     #[strum(serialize = "if it is outside the program's directory, pass --sandbox-read DIR")]
     Read,
+    /// The directories above a program are not readable.
+    #[strum(serialize = "to let it read above its own directory, pass --bin 'PROJECT#FILE'")]
+    Parent,
     /// There is no network.
     #[strum(serialize = "network access requires --sandbox off --time real")]
     Network,

@@ -47,6 +47,8 @@ pub enum Symptom {
     },
     /// A field of a response is null, a float or omitted, or is omitted from every response.
     FieldEncoding { exchange: Exchange, field: String },
+    /// A response has a field that Maelstrom does not allow.
+    ExtraField { exchange: Exchange, field: String },
     /// The node's stdin queue is full.
     NotReading,
     /// The nodes caused a message storm.

@@ -58,6 +58,13 @@ pub fn is_suite_file(text: &str) -> bool {
     sections.get_ref().contains_key("suite")
 }
 
+/// Returns whether `name` ends in `.toml`, in any case.
+#[must_use]
+pub fn is_toml_name(name: &str) -> bool {
+    name.rsplit_once('.')
+        .is_some_and(|(_, extension)| extension.eq_ignore_ascii_case("toml"))
+}
+
 /// Returns the path of the custom model that a workload file names, with the byte range of its TOML
 /// string in `text`.
 #[must_use]

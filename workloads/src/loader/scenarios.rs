@@ -88,7 +88,7 @@ fn parse_built_in(built_in: &BuiltInScenario) -> Arc<Scenario> {
     let mut embedded = Table::new();
     let mut adapter_files = Table::new();
     for &(file_name, text) in built_in.files {
-        if file_name.ends_with(".toml") {
+        if super::is_toml_name(file_name) {
             embedded.insert("workload".to_owned(), text.into());
         } else {
             adapter_files.insert(file_name.to_owned(), text.into());

@@ -8,7 +8,54 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::UnknownNameError;
+use super::unknown_name_message;
+
+/// The models of Elle that have no level, and the level that is nearest to each.
+const UNSUPPORTED: [(&[&str], Level); 5] = [
+    (
+        &[
+            "monotonic-view",
+            "PL-2L",
+            "monotonic-snapshot-read",
+            "PL-MSR",
+        ],
+        Level::ReadCommitted,
+    ),
+    (
+        &[
+            "forward-consistent-view",
+            "PL-FCV",
+            "update-serializable",
+            "PL-3U",
+        ],
+        Level::ConsistentView,
+    ),
+    (
+        &["causal-cerone", "parallel-snapshot-isolation", "prefix"],
+        Level::TxnCausal,
+    ),
+    (&["update-atomic"], Level::ReadAtomic),
+    (&["view-serializable"], Level::Serializable),
+];
+
+/// Returns the one of the `known` levels that has this name or alias.
+///
+/// # Errors
+///
+/// Fails with a message that suggests another name.
+pub fn parse_level(name: &str, known: &[Level]) -> Result<Level, String> {
+    if let Some(level) = Level::from_name(name).filter(|level| known.contains(level)) {
+        return Ok(level);
+    }
+    if let Some((_, nearest)) = UNSUPPORTED.iter().find(|(names, _)| names.contains(&name)) {
+        let nearest = nearest.as_str();
+        return Err(format!(
+            "Elle's model `{name}` is not supported: the nearest level is {nearest}"
+        ));
+    }
+    let names = known.iter().map(|level| level.as_str());
+    Err(unknown_name_message("consistency model", name, names))
+}
 
 /// Consistency or isolation levels, all of which must hold. There is at least one, and none implies
 /// another.
@@ -61,28 +108,23 @@ impl From<Level> for ConsistencyModels {
 }
 
 impl FromStr for ConsistencyModels {
-    type Err = UnknownNameError;
+    type Err = String;
 
     /// Parses a comma-separated list, dropping levels that another listed level implies.
-    fn from_str(text: &str) -> Result<Self, UnknownNameError> {
+    fn from_str(text: &str) -> Result<Self, String> {
+        let known = Vec::from_iter(known_levels());
         let mut requested = Vec::new();
         for name in text.split(',').map(str::trim) {
-            match Level::from_name(name) {
-                Some(level) if known_levels().any(|known| known == level) => requested.push(level),
-                _ => {
-                    let known = known_levels().map(Level::as_str);
-                    return Err(UnknownNameError::new("consistency model", name, known));
-                }
-            }
+            requested.push(parse_level(name, &known)?);
         }
         Ok(Self::strongest(&requested))
     }
 }
 
 impl TryFrom<Value> for ConsistencyModels {
-    type Error = UnknownNameError;
+    type Error = String;
 
-    fn try_from(raw: Value) -> Result<Self, UnknownNameError> {
+    fn try_from(raw: Value) -> Result<Self, String> {
         let items = match raw {
             Value::Array(items) => items,
             single => vec![single],

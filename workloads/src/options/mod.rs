@@ -24,7 +24,7 @@ use serde_json::{Map, Value};
 use crate::fault::Fault;
 use duration::{Millis, Seconds};
 
-pub use consistency_models::ConsistencyModels;
+pub use consistency_models::{ConsistencyModels, parse_level};
 pub use date::StartDate;
 pub use error::{
     AssignError, ParseOptionError, UnknownNameError, similar_names, unknown_name_message,

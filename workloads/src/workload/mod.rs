@@ -218,6 +218,30 @@ impl Workload {
             .is_some_and(|base| MAELSTROM_WORKLOADS.contains(&base))
     }
 
+    /// Returns a field that Maelstrom does not allow in the successful response `body`. Its schemas
+    /// are closed, unlike the patterns of a workload.
+    #[must_use]
+    pub fn find_extra_field<'b>(&self, body: &'b protocol::Body) -> Option<&'b str> {
+        if !self.is_from_maelstrom() {
+            return None;
+        }
+        let kind = body.get("type")?.as_str();
+        let ops = self.operations.ops.iter().map(|op| &op.exchange);
+        let responses = ops
+            .chain(&self.operations.setup)
+            .flat_map(|exchange| &exchange.responses);
+        let mut patterns = responses.map(|(_, pattern)| pattern);
+        let pattern = patterns.find(|pattern| pattern.message_type() == kind)?;
+
+        let is_allowed = |name: &str, value: &serde_json::Value| match name {
+            "in_reply_to" => true,
+            "msg_id" => value.is_i64() || value.is_u64(),
+            _ => pattern.field(name).is_some(),
+        };
+        let (name, _) = body.iter().find(|(name, value)| !is_allowed(name, value))?;
+        Some(name)
+    }
+
     /// Returns the workload's custom model, if it has one.
     #[must_use]
     pub fn custom_model(&self) -> Option<&CustomModelSpec> {

@@ -145,11 +145,29 @@ fn atom_token(atom: &str) -> Token<'_> {
     }
 
     match atom.strip_prefix('\\') {
-        Some("newline") => string_token("\n"),
-        Some("space") => string_token(" "),
-        Some("tab") => string_token("\t"),
-        Some(character) => string_token(character),
+        Some(name) => match named_character(name) {
+            Some(character) => string_token(&character.to_string()),
+            None => string_token(name),
+        },
         None => string_token(atom),
+    }
+}
+
+/// Returns the character that Clojure writes as a backslash and `name`.
+fn named_character(name: &str) -> Option<char> {
+    let from_digits = |digits, radix| char::from_u32(u32::from_str_radix(digits, radix).ok()?);
+    match name {
+        "backspace" => Some('\u{8}'),
+        "formfeed" => Some('\u{c}'),
+        "newline" => Some('\n'),
+        "return" => Some('\r'),
+        "space" => Some(' '),
+        "tab" => Some('\t'),
+        _ => match name.split_at_checked(1)? {
+            ("o", digits) => from_digits(digits, 8),
+            ("u", digits) => from_digits(digits, 16),
+            _ => None,
+        },
     }
 }
 

@@ -5,6 +5,8 @@ use serde_json::Error;
 use crate::history::ReadError;
 use crate::history::value::TOO_DEEP;
 
+const MAX_EXCERPT_CHARS: usize = 120;
+
 /// A parse error whose line number is not known yet.
 #[derive(Clone)]
 pub(super) struct LineError {
@@ -16,10 +18,12 @@ pub(super) struct LineError {
 impl LineError {
     /// Creates an error about the event whose source is `text`.
     pub(super) fn new(text: &[u8], message: impl Into<String>) -> Box<Self> {
-        let first_line = text.split(|byte| *byte == b'\n').next();
+        // The first line of an indented record may be just a brace.
+        let lines = text.split(|byte| *byte == b'\n').take(MAX_EXCERPT_CHARS);
+        let joined = Vec::from_iter(lines.map(<[u8]>::trim_ascii)).join(&b' ');
         Box::new(Self {
             column: None,
-            excerpt: format_excerpt(first_line.unwrap_or_default()),
+            excerpt: format_excerpt(joined.trim_ascii_end()),
             message: message.into(),
         })
     }
@@ -72,19 +76,12 @@ pub(super) fn explain_line_error(text: &[u8], error: &Error) -> Box<LineError> {
     })
 }
 
-/// Recognizes UTF-16 and compressed files by their magic bytes, and returns a hint.
+/// Recognizes compressed files by their magic bytes, and returns a hint.
 fn file_format_hint(text: &[u8]) -> Option<&'static str> {
-    const UTF16_LE_BOM: &[u8] = &[0xff, 0xfe];
-    const UTF16_BE_BOM: &[u8] = &[0xfe, 0xff];
     const ZSTD_MAGIC: &[u8] = &[0x28, 0xb5, 0x2f, 0xfd];
     const GZIP_MAGIC: &[u8] = &[0x1f, 0x8b];
 
-    if text.starts_with(UTF16_LE_BOM) || text.starts_with(UTF16_BE_BOM) {
-        Some(
-            "This file is UTF-16 (the default for `>` in PowerShell). Convert it to UTF-8 with \
-             `iconv -f UTF-16 -t UTF-8 FILE`.",
-        )
-    } else if text.starts_with(ZSTD_MAGIC) {
+    if text.starts_with(ZSTD_MAGIC) {
         Some("This file is compressed. Decompress it with `zstd -dc FILE`.")
     } else if text.starts_with(GZIP_MAGIC) {
         Some("This file is compressed. Decompress it with `gzip -dc FILE`.")
@@ -142,17 +139,16 @@ fn strip_location(message: &str) -> &str {
     message.split(" at line ").next().unwrap_or(message)
 }
 
-/// Returns up to 120 characters of `text` for an error message. Control characters other than tab
+/// Returns the start of `text` for an error message. Control characters other than tab
 /// become U+FFFD.
 pub(super) fn format_excerpt(text: &[u8]) -> String {
-    const MAX_CHARS: usize = 120;
     // A UTF-8 character is at most four bytes long.
-    const MAX_BYTES: usize = 4 * (MAX_CHARS + 1);
+    const MAX_BYTES: usize = 4 * (MAX_EXCERPT_CHARS + 1);
 
     let head = String::from_utf8_lossy(&text[..text.len().min(MAX_BYTES)]);
     // Control characters could inject terminal escape sequences.
     let is_unsafe = |character: char| character.is_control() && character != '\t';
-    crate::formatting::truncate(&head.replace(is_unsafe, "\u{fffd}"), MAX_CHARS)
+    crate::formatting::truncate(&head.replace(is_unsafe, "\u{fffd}"), MAX_EXCERPT_CHARS)
 }
 
 #[cfg(test)]
@@ -228,18 +224,5 @@ mod tests {
             let error = error_message(prefix);
             assert!(error.contains(expected) && error.is_ascii(), "{error}");
         }
-    }
-
-    #[test]
-    fn utf_16_is_explained_without_excerpt() {
-        let text = "\u{feff}{\"process\":0}\n".encode_utf16();
-        let bytes: Vec<u8> = text.flat_map(u16::to_le_bytes).collect();
-        let message = error_message(bytes);
-        insta::assert_snapshot!(
-            message,
-            @"line 1: This file is UTF-16 (the default for `>` in PowerShell). Convert it to UTF-8 \
-              with `iconv -f UTF-16 -t UTF-8 FILE`."
-        );
-        assert!(!message.contains('\0'), "{message:?}");
     }
 }

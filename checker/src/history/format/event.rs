@@ -6,7 +6,9 @@ use std::ops::Range;
 
 use super::field::Extra;
 use super::tokens::{ExtraField, FieldValue, Tokens};
+use crate::formatting::truncate;
 use crate::history::EventKind;
+use crate::history::ignored::{MAX_NAME_CHARS, is_about_outcome};
 use crate::history::origin::{is_dequeue, means_empty};
 
 /// The `process` of the events that record faults.
@@ -126,6 +128,7 @@ pub(super) struct Interval<'a> {
 pub(super) enum IntervalError {
     MissingField(&'static str),
     DuplicateField(String),
+    UnreadOutcome(String),
     BadTime(&'static str),
 }
 
@@ -142,12 +145,24 @@ impl std::fmt::Display for IntervalError {
                 "`{name}` means the same as an earlier field of this operation. Remove or rename \
                  one of them."
             ),
+            Self::UnreadOutcome(name) => write!(
+                f,
+                "This operation has no `type`, and its field {name:?} may hold the outcome. Set \
+                 `type` to `ok`, to `fail` if it had no effect, or to `info` if that is unknown."
+            ),
             Self::BadTime(name) => write!(
                 f,
                 "`{name}` must be a non-negative integer, such as the nanoseconds of a monotonic \
                  clock."
             ),
         }
+    }
+}
+
+impl ExtraField<'_> {
+    /// Returns whether this unknown field may say how its operation ended.
+    fn may_hold_outcome(&self, tokens: &Tokens<'_>) -> bool {
+        !self.value.is_null() && is_about_outcome(&self.name, tokens.as_name(self.value))
     }
 }
 
@@ -163,6 +178,10 @@ impl<'a> Interval<'a> {
             match values.get_mut(extra.meaning as usize) {
                 Some(Some(_)) => return Err(IntervalError::DuplicateField(extra.name.to_string())),
                 Some(value) => *value = Some(&extra.value),
+                None if !line.has_type && extra.may_hold_outcome(tokens) => {
+                    let name = truncate(&extra.name, MAX_NAME_CHARS);
+                    return Err(IntervalError::UnreadOutcome(name));
+                }
                 None => {}
             }
         }

@@ -302,6 +302,6 @@ fn count_lines(text: &[u8]) -> u32 {
 #[must_use]
 pub fn read_edn(bytes: &[u8]) -> ParsedHistory {
     let mut reader = FormReader::default();
-    reader.feed(super::strip_bom(bytes));
+    reader.feed(bytes);
     reader.finish()
 }

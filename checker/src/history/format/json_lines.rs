@@ -134,7 +134,7 @@ impl JsonLinesReader {
 #[must_use]
 pub fn read_json_lines(bytes: &[u8]) -> ParsedHistory {
     let mut reader = JsonLinesReader::default();
-    for block in super::strip_bom(bytes).chunks(16 * CHUNK_BYTES) {
+    for block in bytes.chunks(16 * CHUNK_BYTES) {
         reader.feed(block);
     }
     reader.finish()

@@ -29,14 +29,3 @@ pub(super) mod tuples;
 
 /// The approximate amount of input that a thread parses at a time.
 const CHUNK_BYTES: usize = 1 << 16;
-
-/// Strips a leading UTF-8 byte order mark. Returns an empty slice if `bytes` could be an incomplete
-/// mark.
-fn strip_bom(bytes: &[u8]) -> &[u8] {
-    const BOM: &[u8] = "\u{feff}".as_bytes();
-    match bytes.strip_prefix(BOM) {
-        Some(text) => text,
-        None if BOM.starts_with(bytes) => &[],
-        None => bytes,
-    }
-}

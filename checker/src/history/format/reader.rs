@@ -2,7 +2,6 @@
 
 use std::io::{self, Read as _};
 
-use super::strip_bom;
 use crate::history::{
     FormReader, History, JsonLinesReader, ParsedHistory, ReadError, ValueTable, read_json_lines,
 };
@@ -72,7 +71,7 @@ pub fn read_history(input: impl io::Read + Send) -> Result<History, HistoryError
 /// it.
 pub fn read(input: impl io::Read + Send) -> io::Result<ParsedHistory> {
     // Run on a rayon worker thread, where `rayon::join` is cheapest.
-    rayon::scope(|_| read_pipelined(input))
+    rayon::scope(|_| read_pipelined(crate::text::decode_stream(input)))
 }
 
 fn read_pipelined(mut input: impl io::Read + Send) -> io::Result<ParsedHistory> {
@@ -125,9 +124,8 @@ impl HistoryReader {
             Self::Forms(forms) => forms.feed(block),
             Self::Detecting(bytes) => {
                 bytes.extend_from_slice(block);
-                let text = strip_bom(bytes);
-                if let Some(mut reader) = Self::detect(text) {
-                    reader.feed(text);
+                if let Some(mut reader) = Self::detect(bytes) {
+                    reader.feed(bytes);
                     *self = reader;
                 }
             }
@@ -249,15 +247,7 @@ mod tests {
 
     #[test]
     fn reads_both_formats_byte_by_byte() {
-        let json_with_bom = format!("\u{feff}{}", JSON_LINES.trim_start());
-        let (_, error) = read_json_lines(json_with_bom.as_bytes());
-        assert_eq!(error, None);
-
-        let edn_with_bom = format!("\u{feff}{}", EDN.trim_start());
-        let (_, error) = crate::history::read_edn(edn_with_bom.as_bytes());
-        assert_eq!(error, None);
-
-        for text in [JSON_LINES, EDN, &json_with_bom, &edn_with_bom] {
+        for text in [JSON_LINES, EDN] {
             let mut reader = HistoryReader::default();
             for byte in text.bytes() {
                 reader.feed(&[byte]);
@@ -294,6 +284,7 @@ mod tests {
     /// An infinite input that repeats `bytes`, and panics if more than `remaining` bytes are read.
     struct InfiniteInput {
         bytes: &'static [u8],
+        offset: usize,
         remaining: usize,
     }
 
@@ -303,9 +294,11 @@ mod tests {
                 .remaining
                 .checked_sub(block.len())
                 .expect("the reader should stop at the first error");
-            for (slot, byte) in block.iter_mut().zip(self.bytes.iter().cycle()) {
+            let bytes = self.bytes.iter().cycle().skip(self.offset);
+            for (slot, byte) in block.iter_mut().zip(bytes) {
                 *slot = *byte;
             }
+            self.offset = (self.offset + block.len()) % self.bytes.len();
             Ok(block.len())
         }
     }
@@ -314,8 +307,12 @@ mod tests {
     fn infinite_input_stops_at_first_error() {
         for bytes in [&b"no history\n"[..], b"{:a 1}\n", b"({{{"] {
             let remaining = 16 * BLOCK_BYTES as usize;
-            let (history, error) =
-                read(InfiniteInput { bytes, remaining }).expect("the input has no I/O errors");
+            let (history, error) = read(InfiniteInput {
+                bytes,
+                offset: 0,
+                remaining,
+            })
+            .expect("the input has no I/O errors");
             assert_eq!(history.ops.len(), 0);
             assert_eq!(error.map(|error| error.line), Some(1));
         }

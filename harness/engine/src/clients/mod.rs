@@ -75,7 +75,7 @@ pub(super) struct Clients<'a> {
     unanswered_final_ops: u64,
     has_served_final_op: bool,
     last_final_failure: Option<(usize, Operation)>,
-    omitted_fields: field_encoding::OmittedFields,
+    field_flaws: field_encoding::FieldFlaws,
     actions: VecDeque<ClientAction>,
 }
 
@@ -190,7 +190,7 @@ impl<'a> Clients<'a> {
             unanswered_final_ops: 0,
             has_served_final_op: false,
             last_final_failure: None,
-            omitted_fields: field_encoding::OmittedFields::default(),
+            field_flaws: field_encoding::FieldFlaws::default(),
             actions: VecDeque::new(),
         }
     }

@@ -100,8 +100,7 @@ impl Clients<'_> {
         let outcome = match reply {
             Ok(reply) => {
                 let outcome = self.generator.interpret_response(context, op, &reply);
-                self.omitted_fields
-                    .check(cx, &response, reply.into_encodings());
+                self.field_flaws.check(cx, self.workload, &response, reply);
                 outcome
             }
             // Valid JSON that serde_json rejects, such as a lone surrogate or very deep nesting.
@@ -130,9 +129,15 @@ impl Clients<'_> {
         self.complete(cx, nodes, client, invocation, outcome, Some(response_id));
     }
 
-    /// Reports the fields that every response omitted. Called at the end of the run.
+    /// Returns a field of a node's response that Maelstrom does not allow.
+    pub(crate) fn find_extra_field(&self, message: &Message) -> Option<String> {
+        let body = serde_json::from_str(message.body.get()).ok()?;
+        self.workload.find_extra_field(&body).map(str::to_owned)
+    }
+
+    /// Reports the flaws that every response had. Called at the end of the run.
     pub(crate) fn report_missing_fields(&mut self, cx: &mut Context<'_>) {
-        std::mem::take(&mut self.omitted_fields).report(cx);
+        std::mem::take(&mut self.field_flaws).report(cx);
     }
 
     /// Schedules the expiry of the client's lease, if the last response granted one. The lease

@@ -124,7 +124,7 @@ pub(crate) struct GradeArgs {
 
     /// Finish within this real time (bare number: s).
     ///
-    /// Builds and items share it. One that uses up its share is not graded, and the others still are.
+    /// Builds and items share it. One that uses up its share is not graded, but the others are.
     #[arg(long, value_name = "DURATION", value_parser = Seconds::<u32>::parse_limit)]
     #[arg(conflicts_with_all = ["all", "merge"])]
     deadline: Option<u32>,
@@ -158,6 +158,9 @@ impl GradeArgs {
     fn validate(&self, program: Option<&Program>, settings: &Settings) -> Result<(), FatalError> {
         let bin = program.map(|program| program.bin.as_path());
         self.program.validate(bin.is_some() || self.all.is_some())?;
+        if let Some(given) = program.filter(|_| self.dir.is_none()) {
+            crate::cli::program::require_file(given, settings)?;
+        }
 
         if let Some(flag) = self.recipe.find_ignored_flag(bin, settings)
             && self.all.is_none()

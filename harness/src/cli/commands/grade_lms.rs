@@ -65,7 +65,7 @@ impl LmsArgs {
         table: Option<&StudentTable>,
         suite_titles: [&str; 2],
     ) -> Result<Option<Gradebook>, FatalError> {
-        let (Some(path), Some(table)) = (&self.gradebook, table) else {
+        let Some((path, table)) = self.gradebook.as_ref().zip(table) else {
             return Ok(None);
         };
         Gradebook::new(path, table.clone(), self.column.as_deref(), suite_titles).map(Some)
@@ -115,7 +115,9 @@ impl LmsArgs {
             record_output(path);
             output.info(&filled.summary);
         }
-        if let (Some(path), ResultDocument::Class(class)) = (&self.feedback, &outcome.document) {
+        if let Some(path) = &self.feedback
+            && let ResultDocument::Class(class) = &outcome.document
+        {
             let pages = pluralize(write_feedback(path, &outcome.dir, class, settings)?, "page");
             output.info(&format!("{} has {pages} to hand back.", path.display()));
         }

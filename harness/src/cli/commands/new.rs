@@ -7,6 +7,7 @@ use nodes::starters::{self, WorkloadDocs};
 use results::Exit;
 use workloads::Workload;
 use workloads::loader::find_model_path;
+use workloads::loader::is_toml_name;
 use workloads::options::unknown_name_message;
 use workloads::scenario::built_in;
 
@@ -74,7 +75,7 @@ fn write_node(
 
     // If the workload is a TOML file, copy it into the new directory next to the starter node.
     let name_or_path = workload.options.workload.as_str();
-    let file_name = if name_or_path.ends_with(".toml") {
+    let file_name = if is_toml_name(name_or_path) {
         Path::new(name_or_path).file_name()
     } else {
         None
@@ -171,7 +172,7 @@ fn announce(files: &[PathBuf], dir: &Path, output: &Output) -> Result<(), FatalE
 /// Returns the new files.
 fn copy_workload(original: &Path, copy: &Path) -> std::io::Result<Vec<PathBuf>> {
     let mut copies = vec![(original.to_owned(), copy.to_owned())];
-    let text = std::fs::read_to_string(original)?;
+    let text = crate::os::read_text(original)?;
     if let Some((model_path, _)) = find_model_path(&text) {
         let name = model_path.trim_start_matches("./");
         if !name.contains('/') {

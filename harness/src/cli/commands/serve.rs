@@ -1,6 +1,5 @@
-//! `splitbrain serve`: serves the dashboard on the loopback address.
+//! `splitbrain serve`: serves the dashboard.
 
-use std::net::Ipv4Addr;
 use std::path::PathBuf;
 
 use clap::Args;
@@ -22,8 +21,12 @@ pub(crate) struct ServeArgs {
     dir: PathBuf,
 
     /// Port to listen on, or 0 for any free port.
-    #[arg(long, default_value_t = 8080)]
+    #[arg(short, long, default_value_t = 8080)]
     port: u16,
+
+    /// Address to listen on. Others who can reach it still need the printed URL.
+    #[arg(short = 'b', long, default_value = "127.0.0.1")]
+    host: String,
 }
 
 /// Prints the URL, then serves the store until the process is terminated.
@@ -40,14 +43,15 @@ pub(crate) fn run(
     let front_page = token.front_page();
     let routes = dashboard::routes(root, token, settings).map_err(|error| dir_error(&error))?;
 
-    let port = args.port;
+    let ServeArgs { host, port, .. } = args;
     let bind_error = |error| {
-        let message =
-            format!("cannot listen on port {port}: {error}. Use --port 0 for any free port.");
+        let message = format!(
+            "cannot listen on port {port} of {host}: {error}. Use --port 0 for any free port."
+        );
         FatalError::new(Exit::Io, message)
     };
     build_runtime()?.block_on(async {
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))
+        let listener = TcpListener::bind((host.as_str(), *port))
             .await
             .map_err(bind_error)?;
         output.print(&format!("http://{}{front_page}\n", listener.local_addr()?))?;

@@ -37,8 +37,11 @@ pub(crate) struct TestArgs {
     /// A scenario name or file.
     ///
     /// Run `splitbrain list scenarios` to see the built-in scenarios.
-    #[arg(conflicts_with = "workload")]
     pub(crate) scenario: Option<String>,
+
+    /// Further words. See [`Self::adopt_words`].
+    #[arg(hide = true)]
+    words: Vec<String>,
 
     /// The project directory, with the scenario's programs [default: that of the scenario file]
     ///
@@ -54,7 +57,7 @@ pub(crate) struct TestArgs {
     /// Run up to N times with different seeds, stopping at the first run that does not pass. A
     /// test command runs with all seeds, in parallel. The JSON output includes every run.
     #[arg(long, alias = "test-count", value_name = "N", default_value_t = 1)]
-    #[arg(value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     pub(crate) seeds: u32,
 
     /// Number of parallel runs of a test command or of --crash-points [default: one per CPU]
@@ -93,6 +96,39 @@ impl TestArgs {
             && !self.program.args.is_empty()
     }
 
+    /// Passes the words that are not flags to the program if `-w` is given, as Maelstrom does.
+    pub(crate) fn adopt_words(&mut self) -> Result<(), FatalError> {
+        const DASHES: [char; 3] = ['\u{2013}', '\u{2014}', '-'];
+
+        // Web pages change the dashes of a flag. Maelstrom then runs without it.
+        let mut words = self.scenario.iter().chain(&self.words);
+        if let Some(word) = words.find(|word| word.starts_with(DASHES)) {
+            let flag = word.trim_start_matches(DASHES);
+            let message =
+                format!("`{word}` starts with a typographic dash. Write --{flag} instead.");
+            return Err(FatalError::usage(message));
+        }
+
+        if self.run.workload().is_some() && self.program.args.is_empty() {
+            self.program.args = self
+                .scenario
+                .take()
+                .into_iter()
+                .chain(self.words.drain(..))
+                .collect();
+        }
+        let scenario = self
+            .scenario
+            .iter()
+            .filter(|_| self.run.workload().is_some());
+        match scenario.chain(&self.words).next() {
+            Some(word) => Err(FatalError::usage(format!(
+                "unexpected argument `{word}`. Put all arguments for the program after `--`."
+            ))),
+            None => Ok(()),
+        }
+    }
+
     fn names_workload_or_scenario(&self) -> bool {
         self.run.workload().is_some() || self.scenario.is_some()
     }
@@ -122,6 +158,9 @@ pub(crate) fn run(
         None => scenario::load_workload(base, name, settings)?,
     };
 
+    if let Some(given) = program.as_ref().filter(|_| dir.is_none()) {
+        crate::cli::program::require_file(given, settings)?;
+    }
     let program = scenario::select_programs(&scenario, base, program, dir, settings)?;
     if !args.names_workload_or_scenario() && !is_command {
         output.info(&format!(

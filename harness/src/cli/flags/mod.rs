@@ -2,7 +2,6 @@
 
 pub(super) mod color_when;
 pub(super) mod format;
-pub(super) mod level_name;
 pub(super) mod model_name;
 pub(super) mod program_args;
 pub(super) mod report_flags;

@@ -31,6 +31,10 @@ pub(crate) struct RunFlags {
     #[arg(short, long, alias = "node", hide = true, value_delimiter = ',')]
     nodes: Vec<String>,
 
+    /// The same, as a file with one name per line. This is their number.
+    #[arg(long, hide = true, value_parser = count_names)]
+    nodes_file: Option<usize>,
+
     /// Number of clients, such as 10, or 2n for two per node [default: 1n]
     #[arg(long, value_name = "N")]
     concurrency: Option<Concurrency>,
@@ -168,6 +172,12 @@ fn parse_faults(text: &str) -> Result<FaultList, UnknownNameError> {
     Ok(FaultList(faults))
 }
 
+fn count_names(file: &str) -> std::io::Result<usize> {
+    Ok(crate::os::read_text(file.as_ref())?
+        .split_whitespace()
+        .count())
+}
+
 impl RunFlags {
     /// Returns the workload name or file, if `-w` was given.
     pub(crate) fn workload(&self) -> Option<&str> {
@@ -207,7 +217,7 @@ impl RunFlags {
     /// Returns whether a flag sets the option with this key.
     pub(crate) fn sets(&self, key: &str) -> bool {
         let is_implied = match key {
-            "node_count" => !self.nodes.is_empty(),
+            "node_count" => self.named_node_count().is_some(),
             "lenient" => sets_field(self, "strict"),
             _ => false,
         };
@@ -226,6 +236,12 @@ impl RunFlags {
         })
     }
 
+    /// Returns the number of nodes that Jepsen's flags name, if any is given.
+    fn named_node_count(&self) -> Option<usize> {
+        let is_given = !self.nodes.is_empty() || self.nodes_file.is_some();
+        is_given.then(|| self.nodes.len() + self.nodes_file.unwrap_or(0))
+    }
+
     fn assigned_keys(&self) -> Vec<&str> {
         self.assignments
             .iter()
@@ -237,11 +253,7 @@ impl RunFlags {
     /// Builds the run options. Omitted flags take their values from `default`.
     pub(crate) fn to_options(&self, default: &RunOptions) -> Result<RunOptions, FatalError> {
         let default = default.clone();
-        let node_count = match self.node_count {
-            Some(count) => count,
-            None if self.nodes.is_empty() => default.node_count,
-            None => self.nodes.len(),
-        };
+        let node_count = self.node_count.or(self.named_node_count());
         let nemesis = match &self.nemesis {
             Some(lists) => lists
                 .iter()
@@ -252,7 +264,7 @@ impl RunFlags {
         };
 
         let mut options = RunOptions {
-            node_count,
+            node_count: node_count.unwrap_or(default.node_count),
             concurrency: self.concurrency.unwrap_or(default.concurrency),
             rate: self.rate.unwrap_or(default.rate),
             time_limit: self.time_limit.unwrap_or(default.time_limit),

@@ -170,8 +170,8 @@ fn check_worksheet(table: &StudentTable, column: Option<&str>) -> Result<(), Fat
         return Err(FatalError::ignored_flag("--column", reason));
     }
     if table.worksheet_column("Maximum Grade").is_none() {
-        let message = "the worksheet has no column `Maximum Grade`. In Moodle, set the assignment's \
-                       type of grade to Point, and download it again.";
+        let message = "the worksheet has no column `Maximum Grade`. In Moodle, set the type of \
+                       grade to Point, and download it again.";
         return Err(FatalError::new(Exit::BadData, message));
     }
     Ok(())

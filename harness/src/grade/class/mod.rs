@@ -3,8 +3,8 @@
 //! A submission is finished once its `grade.json` exists. Its inputs are stored next to that, so
 //! the same command resumes after a kill and skips unchanged submissions.
 //!
-//! `roster` matches the files, whose `names` it reads, with the `table` of students. `gradebook` and
-//! `feedback` write what goes back to the learning management system.
+//! `roster` matches the files, whose `names` it reads, with the `table` of students. `gradebook`
+//! and `feedback` write what goes back to the learning management system.
 
 mod dry_run;
 mod feedback;
@@ -289,7 +289,8 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
         }
 
         if kept_count > 0 {
-            let (kept, remaining) = (pluralize(kept_count, "grade"), self.pending.len());
+            let kept = pluralize(kept_count, "grade");
+            let remaining = self.pending.len();
             let dir = self.dir.display();
             reporter.info(&format!(
                 "Resuming {dir}: {kept} unchanged, {remaining} to do."

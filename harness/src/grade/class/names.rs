@@ -10,7 +10,11 @@ const MIN_DISTINCTIVE_ID: u64 = 1000;
 
 static MOODLE: LazyLock<Regex> = LazyLock::new(|| {
     compile(
-        r"^(?<owner>(?<author>.+?)(?:_(?<id>\d+))?)_assignsubmission_(?:file|onlinetext)_?(?<file>.*)$",
+        r"(?x)^
+        (?<owner>(?<author>.+?) (?:_(?<id>\d+))?)
+        _assignsubmission_(?:file|onlinetext)_?
+        (?<file>.*)
+        $",
     )
 });
 

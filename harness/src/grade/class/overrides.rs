@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use results::Exit;
 use results::document::{Adjustment, ClassDocument};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -13,6 +12,7 @@ use workloads::syntax::{TableCursor, TomlFile};
 
 use super::roster::RosterEntry;
 use crate::error::FatalError;
+use crate::os::read_text;
 use crate::prepare::{PathPattern, hash_contents};
 use crate::program::Settings;
 
@@ -50,8 +50,7 @@ pub(super) fn apply_overrides(
     file: &Path,
     suite: &Suite,
 ) -> Result<(), FatalError> {
-    let text = std::fs::read_to_string(file)
-        .map_err(|error| FatalError::new(Exit::NoInput, format!("{}: {error}", file.display())))?;
+    let text = read_text(file).map_err(|error| FatalError::unreadable(file.display(), &error))?;
     TomlFile::parse(&text, |toml, overrides| {
         override_entries(roster, overrides, suite, &mut toml.cursor(""));
     })

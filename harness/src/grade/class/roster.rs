@@ -100,7 +100,9 @@ impl Roster {
 
         for (owner, files) in group_by_owner(&submitted, table) {
             let mut entry = RosterEntry::default();
-            if let (Owner::Students(rows), Some(table)) = (owner, table) {
+            if let Owner::Students(rows) = owner
+                && let Some(table) = table
+            {
                 entry.is_late = rows.iter().any(|&row| table.is_late(row));
                 entry.students = rows
                     .iter()

@@ -1,18 +1,16 @@
 //! Reads the table of students that `--roster` names.
 
 use std::collections::BTreeMap;
-use std::io::Read;
+use std::fs::File;
 use std::path::Path;
 
-use checker::text::{decode, has_byte_order_mark};
+use checker::text::{decode, has_byte_order_mark, read_bytes};
 use results::Exit;
 use results::document::Student;
 use results::quote::escape_and_truncate_end;
 
 use crate::error::FatalError;
 
-/// The size of the largest roster. That of 10,000 students with 500 assignments is half as large.
-const MAX_BYTES: u64 = 64 << 20;
 /// The number of characters of a line that an error quotes.
 const MAX_QUOTED_CHARS: usize = 80;
 
@@ -56,18 +54,12 @@ type Record = (u64, Vec<String>);
 
 impl StudentTable {
     pub(crate) fn read(path: &Path) -> Result<Self, FatalError> {
-        let error = |exit, cause: String| {
-            FatalError::new(exit, format!("--roster {}: {cause}", path.display()))
-        };
-        let mut bytes = Vec::new();
-        std::fs::File::open(path)
-            .and_then(|file| file.take(MAX_BYTES + 1).read_to_end(&mut bytes))
-            .map_err(|cause| error(Exit::NoInput, cause.to_string()))?;
-        if bytes.len() as u64 > MAX_BYTES {
-            let cause = format!("a roster may have at most {} MiB", MAX_BYTES >> 20);
-            return Err(error(Exit::BadData, cause));
-        }
-        Self::parse(&bytes).map_err(|cause| error(Exit::BadData, cause))
+        let name = format!("--roster {}", path.display());
+        let bytes = File::open(path)
+            .and_then(read_bytes)
+            .map_err(|error| FatalError::unreadable(&name, &error))?;
+        Self::parse(&bytes)
+            .map_err(|cause| FatalError::new(Exit::BadData, format!("{name}: {cause}")))
     }
 
     pub(super) fn parse(bytes: &[u8]) -> Result<Self, String> {

@@ -45,7 +45,8 @@ struct Assertion {
     /// False if the line only declares the assertion.
     hit: bool,
     must_hit: bool,
-    condition: bool,
+    /// The SDK for Python passes on any value.
+    condition: Value,
     #[serde(default)]
     location: Value,
     #[serde(default)]
@@ -61,14 +62,26 @@ enum AssertType {
 }
 
 impl Assertion {
+    /// Returns whether the condition is true, as Python's `bool` has it.
+    fn holds(&self) -> bool {
+        match &self.condition {
+            Value::Null => false,
+            Value::Bool(value) => *value,
+            Value::Number(number) => number.as_f64() != Some(0.0),
+            Value::String(text) => !text.is_empty(),
+            Value::Array(items) => !items.is_empty(),
+            Value::Object(fields) => !fields.is_empty(),
+        }
+    }
+
     fn state(&self) -> AssertionState {
         if self.must_hit && !self.hit {
             return AssertionState::Unsatisfied;
         }
         match self.assert_type {
-            AssertType::Always if self.hit && !self.condition => AssertionState::Violated,
+            AssertType::Always if self.hit && !self.holds() => AssertionState::Violated,
             AssertType::Reachability if self.hit && !self.must_hit => AssertionState::Violated,
-            AssertType::Sometimes if !self.condition => AssertionState::Unsatisfied,
+            AssertType::Sometimes if !self.holds() => AssertionState::Unsatisfied,
             _ => AssertionState::Satisfied,
         }
     }

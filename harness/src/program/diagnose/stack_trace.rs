@@ -4,7 +4,7 @@
 //! innermost frame in the program's own code, skipping its runtime and libraries.
 
 use checker::formatting::truncate;
-use workloads::event::{ExitStatus, ExitSummary};
+use workloads::event::{ExitStatus, ExitSummary, SandboxRestriction};
 
 use super::location::{Location, is_library_path};
 use crate::program::Settings;
@@ -24,6 +24,9 @@ pub fn summarize_exit(status: ExitStatus, stderr: &[String], settings: &Settings
     } else {
         let last_line = stderr.iter().rfind(|line| !is_noise(line));
         summary.last_line = last_line.map(|line| truncate_message(line.trim()));
+        // The other restrictions are too uncertain in a line that may not be an error.
+        let restriction = last_line.and_then(|line| find_restriction(line, settings));
+        summary.restriction = restriction.filter(|rule| *rule == SandboxRestriction::Parent);
     }
     summary
 }

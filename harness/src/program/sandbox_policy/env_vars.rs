@@ -60,6 +60,7 @@ const CONFIG_VARS: &[&str] = &[
     "RBENV_VERSION",
     "RUSTFLAGS",
     "RUSTUP_TOOLCHAIN",
+    "RUST_LOG",
 ];
 /// Programs inherit these too, except for submissions. They often hold the password of a proxy.
 const JVM_VARS: [&str; 4] = [

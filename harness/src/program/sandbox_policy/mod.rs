@@ -311,6 +311,8 @@ pub(crate) fn find_restriction(error: &str, settings: &Settings) -> Option<Sandb
     let contains_any = |patterns: &[&str]| patterns.iter().any(|pattern| error.contains(pattern));
     if contains_any(&WRITE_ERRORS) {
         Some(SandboxRestriction::Write)
+    } else if error.contains("/../") && !settings.trust().is_graded() {
+        Some(SandboxRestriction::Parent)
     } else if contains_any(&READ_ERRORS) {
         Some(SandboxRestriction::Read)
     } else if contains_any(&IPC_NAMES) && error.contains("not implemented") {

@@ -8,6 +8,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use crate::os::read_text;
 use sandbox::lookup;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -74,8 +75,13 @@ impl Sources {
         Ok(value)
     }
 
-    /// Like [`std::fs::read_to_string`], but remembers the text.
-    pub(crate) fn read_to_string(&self, path: &Path) -> io::Result<String> {
+    /// Like [`read_text`], but remembers the text.
+    pub(crate) fn read_text(&self, path: &Path) -> io::Result<String> {
+        self.remember(path, Fact::Text, || read_text(path))
+    }
+
+    /// Like [`std::fs::read_to_string`], but remembers the text. Programs get such a file as it is.
+    pub(crate) fn read_verbatim(&self, path: &Path) -> io::Result<String> {
         self.remember(path, Fact::Text, || std::fs::read_to_string(path))
     }
 

@@ -136,7 +136,10 @@ fn serialize_suite(suite: TestSuite) -> Result<String, SerializeError> {
         report.set_time(time);
     }
     report.add_test_suite(suite);
-    report.to_string()
+    // XML has no way to write these two characters.
+    Ok(report
+        .to_string()?
+        .replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}"))
 }
 
 fn add_properties(suite: &mut TestSuite, run: &VerdictDocument) {

@@ -8,7 +8,7 @@ use super::grid::{Cell, Grid};
 use super::nodes::{
     render_relevant_stderr, render_stderr_tails, render_uncaught, render_uncaught_warning,
 };
-use super::stats::{render_stats, stats_line};
+use super::stats::{render_stable_latency, render_stats, stats_line};
 use super::stuck::{SHORT, render_node_state};
 use super::style::{Style, Tone};
 use super::text::{footer_line, format_paragraph, join_sections, verdict_paragraph};
@@ -30,6 +30,7 @@ pub fn run_report(run: &VerdictDocument, style: Style) -> String {
 /// Renders a run in which every check passed.
 fn passing_run_report(run: &VerdictDocument, style: Style) -> String {
     let details = render_stats(&run.workload, &run.stats, style)
+        + &render_stable_latency(&run.checks, style)
         + &render_time_mode(run, style)
         + &render_notes(run, style)
         + &sandbox_warning(&run.confinement, run.verdict, style);
@@ -83,6 +84,7 @@ fn failing_run_report(original: &VerdictDocument, primary: &CheckResult, style: 
 pub fn full_run_report(run: &VerdictDocument, style: Style) -> String {
     let primary = VerdictDocument::primary_failure(&run.checks);
     let details = render_stats(&run.workload, &run.stats, style)
+        + &render_stable_latency(&run.checks, style)
         + &render_time_mode(run, style)
         + &render_notes(run, style)
         + &render_sandbox(&run.confinement, style);

@@ -1,6 +1,7 @@
 //! Renders the statistics of a run.
 
 use checker::formatting::pluralize;
+use checker::report::CheckResult;
 use workloads::event::TrafficCounts;
 
 use super::style::Style;
@@ -22,6 +23,20 @@ pub(super) fn render_stats(name: &str, stats: &Stats, style: Style) -> String {
         "Workload"
     };
     let text = format!("{noun} {name}: {}", lines.join("\n"));
+    format_paragraph(&text, 0, style.columns())
+}
+
+/// Renders the time until a value had reached every node, if a check has measured it.
+pub(super) fn render_stable_latency(checks: &[CheckResult], style: Style) -> String {
+    let Some(quantiles) = checks
+        .iter()
+        .find_map(|check| check.stats.get("stable_latency_ms"))
+    else {
+        return String::new();
+    };
+    let [p50, p95, max] = ["p50", "p95", "max"]
+        .map(|name| format_duration_ms(quantiles[name].as_f64().unwrap_or_default()));
+    let text = format!("Stable latency: p50 {p50}, p95 {p95}, max {max}");
     format_paragraph(&text, 0, style.columns())
 }
 

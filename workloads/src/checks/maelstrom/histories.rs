@@ -1,9 +1,9 @@
-//! Maelstrom's checks for set, counter and register histories, including their blind spots.
+//! Maelstrom's checks of histories, including their blind spots.
 
 use std::collections::BTreeSet;
 
 use checker::history::{History, Op, Val};
-use checker::{Budget, EventKind, Guarantee, Settings, Verdict};
+use checker::{AnomalyKind, Budget, EventKind, Guarantee, Level, Settings, Verdict};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use crate::checks::MAX_STEPS;
@@ -105,8 +105,25 @@ pub(super) fn passes_without_null_reads(
         }
     }
 
-    let rest = history.subhistory(kept_ops);
-    let report = Budget::DEFAULT
-        .with_step_limit(MAX_STEPS, |budget| guarantee.check(settings, &rest, budget));
-    report.is_ok_and(|report| report.into_check_result("", &rest).verdict() == Verdict::Valid)
+    holds(guarantee, settings, &history.subhistory(kept_ops))
+}
+
+/// Returns whether `guarantee` holds as Elle defines it. Only from read atomic upwards does it
+/// require a transaction to read its own writes.
+pub(super) fn passes_without_own_writes(
+    guarantee: Guarantee,
+    settings: &Settings,
+    history: &History,
+) -> bool {
+    let mut settings = settings.clone();
+    settings.allowed_anomaly = Some(AnomalyKind::Internal);
+    let is_weak = guarantee.level.is_isolation() && !guarantee.level.implies(Level::ReadAtomic);
+    is_weak && holds(guarantee, &settings, history)
+}
+
+fn holds(guarantee: Guarantee, settings: &Settings, history: &History) -> bool {
+    let report = Budget::DEFAULT.with_step_limit(MAX_STEPS, |budget| {
+        guarantee.check(settings, history, budget)
+    });
+    report.is_ok_and(|report| report.into_check_result("", history).verdict() == Verdict::Valid)
 }

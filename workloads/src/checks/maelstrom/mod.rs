@@ -37,6 +37,10 @@ pub(crate) fn history_pass_reason(
             .then_some("it checks only final reads and treats every error as a timeout"),
         ModelKind::Kv => histories::passes_without_null_reads(guarantee, settings, history)
             .then_some("it ignores reads that return null or error 20"),
+        ModelKind::ListAppend | ModelKind::RwRegister => {
+            histories::passes_without_own_writes(guarantee, settings, history)
+                .then_some("below read atomic, it lets a transaction miss its own writes")
+        }
         _ => None,
     }
 }
@@ -94,7 +98,7 @@ pub(super) fn may_excuse_model(model: ModelKind) -> bool {
 
 /// Like [`may_excuse_check`], for an anomaly in the history of any other model.
 pub(super) fn may_excuse_anomaly(kind: AnomalyKind) -> bool {
-    kind == AnomalyKind::ThinAirRead
+    matches!(kind, AnomalyKind::Internal | AnomalyKind::ThinAirRead)
 }
 
 /// Returns whether a check has found a wrong history, or requests without a valid response.

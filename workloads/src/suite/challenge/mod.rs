@@ -126,7 +126,7 @@ impl Challenges {
         let number = words.iter().find(|word| is_number(word));
         let is_hinted = self.with_workload(workload).any(|challenge| {
             number.is_some_and(|number| challenge.has_number(number))
-                || challenge.has_update_among(&words)
+                || challenge.has_request_among(&words)
         });
         if is_hinted {
             PathMatch::Hinted
@@ -296,11 +296,13 @@ impl Challenge {
         self.number.as_deref() == Some(word)
     }
 
-    /// Returns whether one of `words` is the type of a request that is not a read.
-    fn has_update_among(&self, words: &[String]) -> bool {
+    /// Returns whether one of `words` is the type of a request. Most workloads have a `read`.
+    fn has_request_among(&self, words: &[String]) -> bool {
         resolve_workload(&self.run.options).is_ok_and(|workload| {
-            let updates = workload.request_types(false);
-            words.iter().any(|word| updates.contains(&word.as_str()))
+            let types = [workload.request_types(false), workload.request_types(true)].concat();
+            words
+                .iter()
+                .any(|word| word != "read" && types.contains(&word.as_str()))
         })
     }
 

@@ -25,6 +25,7 @@ fn path_names_a_workload_by_its_words_or_its_label() {
         ("multi-node-fault-tolerance/main.go", "broadcast", Named),
         ("cmd/pn-counter/main.go", "g-counter", Other),
         ("02-uid.rs", "unique-ids", Hinted),
+        ("src/bin/generate.rs", "unique-ids", Hinted),
         ("src/main.c", "broadcast", Unnamed),
     ] {
         assert_eq!(glomers.compare(path.as_ref(), workload), expected, "{path}");

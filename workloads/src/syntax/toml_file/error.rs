@@ -3,6 +3,13 @@
 use std::fmt;
 use std::ops::Range;
 
+use checker::formatting::truncate;
+
+/// The number of characters that are shown on each side of an error in a long line.
+const MAX_CONTEXT_CHARS: usize = 120;
+/// A message may quote a value of any length.
+const MAX_MESSAGE_CHARS: usize = 2000;
+
 /// All errors in a file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub struct FileErrors {
@@ -55,6 +62,12 @@ impl FileError {
             ""
         };
         error.message.push_str(hint);
+
+        let is_unusual_space = |c: &char| !c.is_ascii() && (c.is_whitespace() || *c == '\u{200b}');
+        if let Some(space) = error.source_line.chars().find(is_unusual_space) {
+            let code = u32::from(space);
+            error.message += &format!(". Replace the character U+{code:04X} with a plain space");
+        }
         error
     }
 
@@ -67,7 +80,7 @@ impl FileError {
             line: text[..start].matches('\n').count() + 1,
             column: text[line_start..start].chars().count() + 1,
             source_line: source_line.to_owned(),
-            message,
+            message: truncate(&message, MAX_MESSAGE_CHARS),
         }
     }
 }
@@ -80,8 +93,16 @@ impl fmt::Display for FileError {
             self.line, self.column, self.message
         )?;
         let number = self.line.to_string();
-        writeln!(f, "  {number} | {}", self.source_line)?;
+        let skipped = (self.column - 1).saturating_sub(MAX_CONTEXT_CHARS);
+        let rest = String::from_iter(self.source_line.chars().skip(skipped));
+        let start = if skipped > 0 { "..." } else { "" };
+        writeln!(
+            f,
+            "  {number} | {start}{}",
+            truncate(&rest, 2 * MAX_CONTEXT_CHARS)
+        )?;
         let blank = " ".repeat(number.len());
-        write!(f, "  {blank} | {}^", " ".repeat(self.column - 1))
+        let indent = " ".repeat(start.len() + self.column - 1 - skipped);
+        write!(f, "  {blank} | {indent}^")
     }
 }

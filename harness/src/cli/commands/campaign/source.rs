@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
-use results::Exit;
 use workloads::Scenario;
 use workloads::campaign::{ProgramSpec, write_file};
 use workloads::loader::FileLoader;
@@ -166,8 +165,7 @@ fn read_campaign_file(name: &str) -> Result<Option<String>, FatalError> {
         return Ok(None);
     }
 
-    let text = std::fs::read_to_string(path)
-        .map_err(|error| FatalError::new(Exit::NoInput, format!("{name}: {error}")))?;
+    let text = crate::os::read_text(path).map_err(|error| FatalError::unreadable(name, &error))?;
     // A file with a syntax error is treated as a campaign, whose parser reports the error.
     let tables = text.parse::<toml::Table>().unwrap_or_default();
     let is_other_file = ["scenario", "workload", "process"]

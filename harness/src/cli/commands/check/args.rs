@@ -6,9 +6,9 @@ use std::time::Duration;
 use checker::{AnomalyKind, Guarantee, Level, ModelKind};
 use clap::Args;
 use workloads::options::duration::Seconds;
+use workloads::options::parse_level;
 
 use crate::cli::flags::format::Format;
-use crate::cli::flags::level_name::LevelName;
 use crate::cli::flags::model_name::{ModelName, ModelNameParser};
 use crate::error::FatalError;
 
@@ -16,7 +16,7 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 const DEFAULT_SEARCH_MEMORY_MIB: usize = 1024;
 
 /// Arguments for `splitbrain check`.
-#[derive(Debug, Args)]
+#[derive(Debug, Clone, Args)]
 pub(crate) struct CheckArgs {
     /// A history in JSON or Jepsen's EDN (`-` for stdin), a Jepsen store directory, or a run
     /// directory.
@@ -35,8 +35,9 @@ pub(crate) struct CheckArgs {
     ///
     /// If you omit this option and the history is invalid, the report shows which weaker levels
     /// hold. See `splitbrain list models` for the levels that each model supports.
-    #[arg(long, value_enum, value_delimiter = ',', hide_possible_values = true)]
-    pub(super) level: Vec<LevelName>,
+    #[arg(long, alias = "consistency-models", value_delimiter = ',')]
+    #[arg(value_parser = |name: &str| parse_level(name, &Level::ALL))]
+    pub(super) level: Vec<Level>,
 
     /// Let the checks of the other levels use the full time and memory limits.
     #[arg(long)]
@@ -141,7 +142,7 @@ impl CheckArgs {
 
     /// Returns all values of `--level`.
     pub(super) fn levels(&self) -> impl Iterator<Item = Level> {
-        self.level.iter().map(|LevelName(level)| *level)
+        self.level.iter().copied()
     }
 
     /// Returns the anomaly of `--allow`, or a usage error if `model` cannot allow it.

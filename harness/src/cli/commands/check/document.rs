@@ -23,10 +23,12 @@ pub(super) fn build_document(
     report: &Report,
 ) -> CheckDocument {
     let mut violations = Vec::new();
+    let mut has_hint = false;
     for violation in &report.violations {
         let mut anomaly = violation.clone();
-        if let Some(hint) = initial_value_hint(model, history, violation) {
+        if !has_hint && let Some(hint) = initial_value_hint(model, history, violation) {
             anomaly.steps.push(Step::from(hint));
+            has_hint = true;
         }
         violations.push(to_anomaly_view(history, anomaly));
     }
@@ -160,6 +162,17 @@ fn initial_value_hint(model: &str, history: &History, violation: &Anomaly<u32>) 
     };
     if !is_read(read) || history.ops().iter().any(is_earlier_update) {
         return None;
+    }
+
+    // `--initial` sets all registers, so it would break the first read of another.
+    let mut used_keys = BTreeSet::new();
+    let mut first_ops = history.ops().iter().filter(|op| used_keys.insert(op.key));
+    if first_ops
+        .any(|op| is_read(op) && op.outcome == EventKind::Ok && op.response != read.response)
+    {
+        let hint = "If the registers start with different values, begin the history with a write \
+                    of each.";
+        return Some(hint.to_owned());
     }
 
     let value = history.values.to_json(read.response);

@@ -7,6 +7,7 @@ mod input;
 mod levels;
 mod limits;
 mod load;
+mod maelstrom;
 mod online;
 
 use std::cmp::Reverse;
@@ -51,10 +52,14 @@ pub(crate) fn run(
     let has = |name| args.file.join(name).exists();
     let is_run = has(PLAN_FILE) || has(VERDICT_FILE) || input::find_history(&args.file).is_none();
     if args.model.is_none() && args.file.is_dir() && is_run {
-        check_run(args, output, settings)
-    } else {
-        check_file(args, output, settings).map_err(|error| suggest_run_dir(error, &args.file))
+        return check_run(args, output, settings);
     }
+
+    let mut args = args.clone();
+    if args.model.is_none() && args.level.is_empty() {
+        args.level = maelstrom::stored_levels(&args.file)?;
+    }
+    check_file(&args, output, settings).map_err(|error| suggest_run_dir(error, &args.file))
 }
 
 /// Adds a hint if a model cannot read the history of a run. Not every workload has such a model.

@@ -201,7 +201,7 @@ impl<'a> StreamChecker<'a> {
 /// Spawns a thread that reads `file` in blocks, so that checking can continue while the read is
 /// blocked.
 fn spawn_reader(file: &Path) -> Result<(Receiver<Block>, JoinHandle<()>), FatalError> {
-    let input = input::open(file)?;
+    let input = checker::text::decode_stream(input::open(file)?);
     let (sender, receiver) = sync_channel(MAX_QUEUED_BLOCKS);
     let thread = std::thread::Builder::new()
         .name("history".to_owned())

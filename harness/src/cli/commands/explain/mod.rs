@@ -7,6 +7,7 @@ use std::path::Path;
 use checker::report::AnomalyKind;
 use results::Exit;
 use results::quote::shell_quote;
+use workloads::loader::is_toml_name;
 use workloads::options::similar_names;
 use workloads::suite::{Suite, built_in};
 use workloads::{loader, workload_names};
@@ -34,7 +35,7 @@ pub(crate) fn run(
         output.print(&workload::from_argument(name, settings)?.text)?;
     } else if is_suite_file(name, settings) {
         output.print(&explain_suite(&suite::load(name, settings)?, name, output))?;
-    } else if is_workload || name.ends_with(".toml") {
+    } else if is_workload || is_toml_name(name) {
         let workload = workload::from_argument(name, settings)?;
         workload::print_spec(&workload, output)?;
         if let Some(rules) = rules {
@@ -57,8 +58,8 @@ pub(crate) fn run(
 }
 
 fn is_suite_file(name: &str, settings: &Settings) -> bool {
-    let read = || settings.sources.read_to_string(Path::new(name));
-    name.ends_with(".toml") && read().is_ok_and(|text| loader::is_suite_file(&text))
+    let read = || settings.sources.read_text(Path::new(name));
+    is_toml_name(name) && read().is_ok_and(|text| loader::is_suite_file(&text))
 }
 
 /// Returns the rules of the suite that the command line calls `name`.

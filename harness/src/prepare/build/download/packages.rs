@@ -151,7 +151,7 @@ impl Download {
 fn named_requirements(text: &str) -> Vec<&str> {
     let named = static_regex!(r#"^[A-Za-z0-9][A-Za-z0-9_.,;<>=!~*+()\[\]'" -]*$"#);
     let mut requirements = Vec::new();
-    for line in text.trim_start_matches('\u{feff}').lines() {
+    for line in text.lines() {
         if line.trim() == "--no-index" {
             return Vec::new();
         }

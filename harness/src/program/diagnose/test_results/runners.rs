@@ -143,7 +143,7 @@ pub(super) const RUNNERS: &[Runner] = &[
         formats: &[Format {
             markers: &["test result: ", "running "],
             header: concat!(
-                r"^(?:test|----) (?<name>[^ \n]+) ",
+                r"^(?:test|----) (?<name>[^ \n]+(?: - .*\(line \d+\))?)(?: - [a-z ]+)? ",
                 r"(?:\.\.\. (?<status>[A-Za-z]*)(?:, (?<reason>.+))?|stdout ----)"
             ),
             file: None,

@@ -14,6 +14,8 @@ running = []
 runners = []
 # The places outside of a test's own file that have raised a skip which is not yet reported.
 skip_origins = []
+# The failed subtests of the current test. pytest still reports that test as passed.
+failed_subtests = []
 
 
 def report(status, name="", location="", message=""):
@@ -156,6 +158,7 @@ class PytestPlugin:
 
     def pytest_runtest_logstart(self, nodeid):
         running.append(None)
+        failed_subtests.clear()
         report("running", nodeid)
 
     def pytest_runtest_logreport(self, report):
@@ -184,7 +187,11 @@ class PytestPlugin:
 
 
 def on_pytest_report(result):
-    if result.skipped and hasattr(result, "wasxfail") and not skip_origins:
+    if hasattr(result, "context") and result.failed:
+        failed_subtests.append(result)
+    if failed_subtests:
+        report("failed", result.nodeid)
+    elif result.skipped and hasattr(result, "wasxfail") and not skip_origins:
         report("passed", result.nodeid)
     elif result.skipped:
         report_pytest_skip(result)

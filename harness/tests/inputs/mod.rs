@@ -1,0 +1,6 @@
+//! Tests files as people and other tools write them, and the limits on input.
+
+mod encodings;
+mod histories;
+mod limits;
+mod tools;
