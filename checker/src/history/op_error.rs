@@ -51,6 +51,8 @@ pub enum ErrorCause {
     ConnectionRefused,
     /// The connection ended before the response was complete.
     ConnectionClosed,
+    /// Every node that was tried in time referred the client to another, or was down.
+    NoLeader,
     /// The response was not HTTP.
     NotHttp,
     /// An HTTP response did not show success. The error's text is the start of its body.
@@ -114,13 +116,14 @@ impl OpError {
         matches!(self.code, Some(0 | 11)) || is_server_error
     }
 
-    /// Returns whether the request never reached a node.
+    /// Returns whether the request never reached a node that would serve it.
     #[must_use]
     pub fn was_not_sent(&self) -> bool {
-        matches!(
+        let is_unreachable = matches!(
             self.name,
             ErrorName::NodeDown | ErrorName::ConnectionRefused
-        )
+        );
+        is_unreachable || self.cause == Some(ErrorCause::NoLeader)
     }
 
     /// Describes the cause, or returns the node's own message, which may be empty.
@@ -147,6 +150,7 @@ impl OpError {
             ErrorCause::LeaseExpired => "the lease expired before the response arrived".into(),
             ErrorCause::ConnectionRefused => "connection refused".into(),
             ErrorCause::ConnectionClosed => "connection closed before the response".into(),
+            ErrorCause::NoLeader => "no node served the request as the leader".into(),
             ErrorCause::NotHttp => "the response was not HTTP".into(),
             ErrorCause::HttpResponse { unmatched } => self.describe_http_response(unmatched),
         }
@@ -184,6 +188,7 @@ impl From<ErrorCause> for OpError {
             ErrorCause::LeaseExpired => ErrorName::Expired,
             ErrorCause::ConnectionRefused => ErrorName::ConnectionRefused,
             ErrorCause::ConnectionClosed => ErrorName::ConnectionReset,
+            ErrorCause::NoLeader => ErrorName::TemporarilyUnavailable,
             ErrorCause::NotHttp => ErrorName::MalformedAnswer,
             ErrorCause::HttpResponse { .. } => ErrorName::Status,
         };

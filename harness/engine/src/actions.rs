@@ -5,7 +5,7 @@ use protocol::Service;
 use workloads::event::DropReason;
 
 use super::clients::ClientAction;
-use super::connections::{ConnectionEvent, Requester};
+use super::connections::{ConnectionEvent, Requester, Server};
 use super::final_checks::Probe;
 use super::ids::{ClientId, FaultId};
 use super::lines::Address;
@@ -107,6 +107,7 @@ impl Engine<'_> {
                     let request = self.clients.on_connection_opened(cx, client, id);
                     self.connections.send_request(cx, router, id, &request);
                 }
+                ClientAction::Leader(node) => self.nemesis.set_leader(node),
                 ClientAction::Disconnect(id) => {
                     drop(self.connections.cancel_request(cx, router, id));
                 }
@@ -207,6 +208,7 @@ impl Engine<'_> {
         let cx = &mut self.cx;
         let probe = self.final_checks.poll(cx, &self.nodes, index);
         if let Some(Probe { server, request }) = probe {
+            let server = Server::at_first_port(&cx.plan.layout, server);
             let id = self
                 .connections
                 .open_request(cx, Requester::Check(index), server);

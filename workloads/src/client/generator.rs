@@ -6,6 +6,7 @@ use protocol::{Body, Expected, Reply, Request, error_by_code};
 use serde_json::{Map, Value};
 use smol_str::SmolStr;
 
+use super::http::HttpMeaning;
 use crate::options::RunOptions;
 use crate::random::RandomStream;
 
@@ -204,6 +205,12 @@ pub trait Generator: Send {
     fn next_closing_op(&mut self, step: u32, process: ClientContext) -> Option<GeneratedOp> {
         let _ = (step, process);
         None
+    }
+
+    /// Returns what the workload says about a decoded HTTP response to the pending operation.
+    fn http_meaning(&self, process: ClientContext, response: &Body) -> HttpMeaning {
+        let _ = (process, response);
+        HttpMeaning::Unspecified
     }
 
     /// Returns a follow-up request if `reply` indicates that the operation is still in progress.

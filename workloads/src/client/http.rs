@@ -30,6 +30,17 @@ const CRASH_ERROR: i64 = 13;
 /// Maximum length of the body in an error text.
 const MAX_EXCERPT_CHARS: usize = 60;
 
+/// What a workload says about an HTTP response.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum HttpMeaning {
+    /// It is a result of the operation.
+    Outcome,
+    /// The request had no effect, and another node may serve it.
+    NotLeader,
+    /// No pattern matches it.
+    Unspecified,
+}
+
 /// Serializes a request as HTTP/1.1 with `Connection: close`. Adds `Host`, and a `Content-Type`
 /// that fits the body, unless the request has them. Always replaces the headers for framing.
 #[must_use]
@@ -38,7 +49,6 @@ pub fn encode_request(request: &Body, host: &str) -> String {
 
     let field = |name: &str| request.get(name).map(to_plain_string).unwrap_or_default();
     let method = field("method");
-    let path = field("path");
     let body = field("body");
     let headers = || {
         request
@@ -49,7 +59,7 @@ pub fn encode_request(request: &Body, host: &str) -> String {
     };
     let has_header = |wanted| headers().any(|(name, _)| name.eq_ignore_ascii_case(wanted));
 
-    let target = utf8_percent_encode(&path, UNSAFE_IN_PATH);
+    let target = request_target(request);
     let mut text = format!("{method} {target} HTTP/1.1\r\n");
     if !has_header("host") {
         // Writing to a `String` cannot fail.
@@ -74,6 +84,13 @@ pub fn encode_request(request: &Body, host: &str) -> String {
         let _ = write!(text, "Content-Length: {}\r\n", body.len());
     }
     text + "Connection: close\r\n\r\n" + &body
+}
+
+/// Returns the path and query of a request, as in its first line.
+#[must_use]
+pub fn request_target(request: &Body) -> String {
+    let path = request.get("path").map(to_plain_string).unwrap_or_default();
+    utf8_percent_encode(&path, UNSAFE_IN_PATH).to_string()
 }
 
 /// Gives the `headers` of a pattern for responses the spelling of [`decode_response`].
@@ -165,6 +182,7 @@ impl Exchange {
             Some((ResponseKind::Ok, captured)) => return Ok(captured),
             // A server error means that the node is unavailable, even if it is definite.
             Some((ResponseKind::Fail, _)) if error.is_temporary() => true,
+            Some((ResponseKind::NotLeader, _)) => true,
             Some((ResponseKind::Fail, _)) => {
                 error.name = ErrorName::Refused;
                 true

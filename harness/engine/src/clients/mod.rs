@@ -5,12 +5,14 @@
 //! - `responses`: interprets the response, and starts a lease.
 //! - `field_encoding`: warns about the way in which a response is encoded.
 //! - `http`: the differences of the HTTP transport.
+//! - `referrals`: leads an HTTP request to the node that serves it.
 //! - `scripted`: the operations of a scenario's `[[request]]` tables.
 //! - `final_ops`: the operations of the final phase.
 
 mod field_encoding;
 mod final_ops;
 mod http;
+mod referrals;
 mod requests;
 mod responses;
 mod scripted;
@@ -21,12 +23,13 @@ use std::sync::Arc;
 use checker::history::{Invocation, Operation};
 use hardware::socket::ConnectionId;
 use workloads::random::{RandomStream, Seed};
-use workloads::scenario::{ClientSpec, Role, Scenario, ScriptedRequest};
+use workloads::scenario::{ClientSpec, Layout, Role, Scenario, ScriptedRequest};
 use workloads::timeline::has_server_response;
 use workloads::{
     ClientContext, Event, GeneratedOp, Generator, OpOutcome, OpRecorder, RunSetup, Workload,
 };
 
+use super::connections::Server;
 use super::context::Context;
 use super::ids::ClientId;
 use super::node_state::Node;
@@ -34,6 +37,7 @@ use super::phases::Phase;
 use super::recorder::Message;
 use super::{TimeNs, Timer};
 use crate::plan::Plan;
+use referrals::Referral;
 
 /// Something that the engine must do for a client.
 #[derive(Debug)]
@@ -41,7 +45,9 @@ pub(super) enum ClientAction {
     /// Deliver a request to the stdin of this process.
     Send(usize, Message),
     /// Open a connection to this server, and call [`Clients::on_connection_opened`].
-    Connect(ClientId, usize),
+    Connect(ClientId, Server),
+    /// Take note that clients have found this node to be the leader.
+    Leader(usize),
     /// Reset the connection of an abandoned request.
     Disconnect(ConnectionId),
     /// Take note of the way in which an operation through an adapter has ended.
@@ -76,6 +82,8 @@ pub(super) struct Clients<'a> {
     has_served_final_op: bool,
     last_final_failure: Option<(usize, Operation)>,
     field_flaws: field_encoding::FieldFlaws,
+    /// The process that has last served a request as the leader.
+    leader: Option<usize>,
     actions: VecDeque<ClientAction>,
 }
 
@@ -113,15 +121,17 @@ struct PendingOp {
     connection: Option<ConnectionId>,
     /// The message ID of the last response that asked the client to retry.
     retry_response: Option<u64>,
+    /// The place of the request, once a node has sent the client elsewhere.
+    referral: Option<Referral>,
     deadline_ns: TimeNs,
     op: GeneratedOp,
     invocation: Invocation,
 }
 
 impl PendingOp {
-    /// Returns whether no response has asked the client to retry.
+    /// Returns whether no response has asked the client to retry or to go elsewhere.
     fn is_first_attempt(&self) -> bool {
-        self.retry_response.is_none()
+        self.retry_response.is_none() && self.referral.is_none()
     }
 }
 
@@ -157,7 +167,22 @@ impl Client {
 
     /// Returns the process that receives the client's requests.
     fn handler(&self) -> usize {
-        self.adapter.unwrap_or(self.node)
+        match self.referral() {
+            Some(referral) => referral.server.process,
+            None => self.adapter.unwrap_or(self.node),
+        }
+    }
+
+    /// Returns the server that receives the client's next HTTP request.
+    fn server(&self, layout: &Layout) -> Server {
+        match self.referral() {
+            Some(referral) => referral.server,
+            None => Server::at_first_port(layout, self.node),
+        }
+    }
+
+    fn referral(&self) -> Option<&Referral> {
+        self.pending.as_ref()?.referral.as_ref()
     }
 }
 
@@ -191,6 +216,7 @@ impl<'a> Clients<'a> {
             has_served_final_op: false,
             last_final_failure: None,
             field_flaws: field_encoding::FieldFlaws::default(),
+            leader: None,
             actions: VecDeque::new(),
         }
     }

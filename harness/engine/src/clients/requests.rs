@@ -44,6 +44,7 @@ impl Clients<'_> {
             msg_id: None,
             connection: None,
             retry_response: None,
+            referral: None,
             deadline_ns: cx.now_ns + cx.plan.options.timeout * NS_PER_MS,
             op,
             invocation,
@@ -65,8 +66,9 @@ impl Clients<'_> {
         pending.msg_id = Some(msg_id);
         state.next_msg_id += 1;
         if cx.plan.layout.transport == Some(Transport::Http) {
+            let server = state.server(&cx.plan.layout);
             self.actions
-                .push_back(ClientAction::Connect(client, state.node));
+                .push_back(ClientAction::Connect(client, server));
             return;
         }
 
@@ -212,7 +214,9 @@ impl Clients<'_> {
 
         let context = self.generator_context(cx, client);
         self.generator.on_op_error(context, &pending.op, &error);
-        let outcome = if pending.op.is_read_only || error.was_not_sent() {
+        // If a resend is refused, the original request has still taken effect.
+        let was_not_sent = error.was_not_sent() && pending.retry_response.is_none();
+        let outcome = if pending.op.is_read_only || was_not_sent {
             OpOutcome::Fail(error)
         } else {
             OpOutcome::Info(error)

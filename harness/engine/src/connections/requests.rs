@@ -5,6 +5,7 @@ use hardware::socket::{ConnectionId, End, Side};
 use protocol::Body;
 pub(crate) use workloads::event::PartialResponse;
 use workloads::http::encode_request;
+use workloads::scenario::Layout;
 
 use super::{Addresses, ConnectionEvent, Connections, Party, step};
 use crate::context::Context;
@@ -29,6 +30,23 @@ pub(crate) enum Requester {
     Client(ClientId),
     /// The `get` check with this index.
     Check(usize),
+}
+
+/// A process, and the port on which it gets a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Server {
+    pub(crate) process: usize,
+    pub(crate) port: u16,
+}
+
+impl Server {
+    pub(crate) fn at_first_port(layout: &Layout, process: usize) -> Self {
+        let port = layout.processes[process].ports.first();
+        Self {
+            process,
+            port: port.copied().unwrap_or(0),
+        }
+    }
 }
 
 /// The reason why a request got no response.
@@ -66,12 +84,12 @@ pub(crate) struct HttpError {
 pub(crate) type HttpResult = Result<HttpResponse, HttpError>;
 
 impl Connections {
-    /// Records the opening of a connection to a server's first port. Call `send_request` next.
+    /// Records the opening of a connection to a server. Call `send_request` next.
     pub(crate) fn open_request(
         &mut self,
         cx: &mut Context<'_>,
         requester: Requester,
-        server: usize,
+        server: Server,
     ) -> ConnectionId {
         let id = 2 * self.own_count + 1;
         let port_count = SOURCE_PORTS.end - SOURCE_PORTS.start;
@@ -82,15 +100,13 @@ impl Connections {
             Requester::Client(client) => cx.plan.layout.processes.len() + client.0,
             Requester::Check(_) => cx.probe_endpoint(),
         };
-        let spec = &cx.plan.layout.processes[server];
-        let server_port = spec.ports.first().copied().unwrap_or(0);
         let route = Route {
             from: endpoint,
-            to: spec.host,
+            to: cx.plan.layout.processes[server.process].host,
         };
         let addresses = Addresses {
             client: SocketAddr::from((cx.plan.layout.ipv4_address(route.from), client_port as u16)),
-            server: SocketAddr::from((cx.plan.layout.ipv4_address(route.to), server_port)),
+            server: SocketAddr::from((cx.plan.layout.ipv4_address(route.to), server.port)),
         };
 
         self.open(cx, id, route, addresses, Party::Harness(Some(requester)));

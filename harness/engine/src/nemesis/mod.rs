@@ -64,7 +64,7 @@ pub(super) struct Nemesis<'a> {
     countdowns: Vec<Countdown<'a>>,
     /// The faults whose targets were chosen during the run, with those targets.
     aimed: BTreeMap<FaultId, PlannedFault>,
-    /// The most recent leader that the adapters have reported.
+    /// The most recent leader that the adapters have reported, or that HTTP clients have found.
     leader: Option<usize>,
     /// The time at which a fault last ended.
     healed_ns: TimeNs,

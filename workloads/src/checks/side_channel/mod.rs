@@ -13,6 +13,7 @@ mod flows;
 mod tests;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use checker::history::{Invocation, Operation};
 use checker::report::{
@@ -115,6 +116,10 @@ pub(crate) struct SideChannelMonitor {
     initial: Vec<String>,
     /// The ID of the last message to a client, and the node that wrote it.
     last_response: Option<(u64, usize)>,
+    /// The ID of the first message of the last operation.
+    last_request: Option<u64>,
+    /// The node that has last responded to each client.
+    responders: FxHashMap<Arc<str>, usize>,
     checked_values: u64,
     anomalies: AnomalyCollector<Anomaly>,
     /// Whether a node returned a value that it could not know and that is too long to be a
@@ -153,6 +158,8 @@ impl SideChannelMonitor {
             origins: FxHashMap::default(),
             initial,
             last_response: None,
+            last_request: None,
+            responders: FxHashMap::default(),
             checked_values: 0,
             anomalies: AnomalyCollector::new(),
             has_distinctive: false,
@@ -180,9 +187,17 @@ impl SideChannelMonitor {
         };
         let receiver = self.participant_index(&message.dest);
         match (message.kind, Service::from_address(&message.dest)) {
-            (MessageEventKind::Send, _) if writer == clients => {}
+            (MessageEventKind::Send, _) if writer == clients => {
+                // A client that follows a redirect carries its request from one node to another.
+                if self.last_request != Some(message.id)
+                    && let Some(&responder) = self.responders.get(&message.src)
+                {
+                    self.clocks.propagate(responder, receiver);
+                }
+            }
             (MessageEventKind::Send, None) if receiver == clients => {
                 self.clocks.propagate(writer, receiver);
+                self.responders.insert(Arc::clone(&message.dest), writer);
                 self.last_response = (writer < clients).then_some((message.id, writer));
             }
             (MessageEventKind::Send, _) => self.clocks.on_send(message.id, writer),
@@ -334,6 +349,7 @@ impl Monitor<SideChannelResult> for SideChannelMonitor {
     }
 
     fn on_invoke(&mut self, op: &Invocation) {
+        self.last_request = op.message;
         let Some(&node) = self.node_indices.get(&op.node) else {
             return;
         };

@@ -15,7 +15,7 @@ pub struct RpcExample {
     pub doc: String,
     /// The request body.
     pub request: String,
-    /// Each response body, paired with its outcome: `ok`, `fail`, `info` or `not_yet`.
+    /// Each response body, paired with its outcome: `ok` or `fail`, for example.
     pub replies: Vec<(&'static str, String)>,
 }
 

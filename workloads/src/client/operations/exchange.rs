@@ -27,6 +27,9 @@ pub(crate) struct RawExchange {
     info: Option<Value>,
     /// The responses meaning that the operation is still pending.
     not_yet: Option<Value>,
+    /// The HTTP responses meaning that the request had no effect, and that the client must try
+    /// another node.
+    not_leader: Option<Value>,
 }
 
 /// The outcome that a response indicates. If several patterns match equally well, the later variant
@@ -38,6 +41,7 @@ pub(crate) enum ResponseKind {
     NotYet,
     Info,
     Fail,
+    NotLeader,
 }
 
 impl ResponseKind {
@@ -133,6 +137,9 @@ impl RawExchange {
         if let Some(not_yet) = &self.not_yet {
             exchange.add_responses(cursor, ResponseKind::NotYet, not_yet);
         }
+        if let Some(not_leader) = &self.not_leader {
+            exchange.add_responses(cursor, ResponseKind::NotLeader, not_leader);
+        }
         exchange
     }
 }
@@ -182,6 +189,8 @@ fn parse_response(
     let mut fields = parse_message(cursor, key, raw);
     if is_http(request) {
         normalize_http_response(cursor, kind, &mut fields);
+    } else if kind == ResponseKind::NotLeader {
+        cursor.error(key, "only HTTP clients look for the leader: use `fail` instead");
     } else {
         let default_type = format!("{}_ok", example_field(request, "type"));
         fields.entry("type").or_insert(default_type.into());

@@ -3,7 +3,6 @@
 use super::TaskPhase;
 use super::layout::{Layout, Role, Target, Victim};
 use super::target_error::TargetError;
-use super::transport::Transport;
 use crate::fault::Fault;
 
 impl Layout {
@@ -68,8 +67,8 @@ impl Layout {
         match keyword {
             Some("all") => Ok(Victim::All),
             Some("leader") => match self.transport {
-                Some(Transport::Stdio | Transport::Adapter) => Ok(Victim::Leader),
-                Some(Transport::Http) | None => Err(TargetError::LeaderUnknown),
+                Some(_) => Ok(Victim::Leader),
+                None => Err(TargetError::LeaderUnknown),
             },
             Some("client") => {
                 hosts.retain(|&host| self.is_adapter(host));

@@ -35,7 +35,7 @@ pub enum TargetError {
     #[error("`{0}` needs at least 2 nodes: raise `node_count`")]
     TooFewNodes(Fault),
     /// The transport does not show which node leads.
-    #[error("only an adapter or nodes that use stdin and stdout reveal the leader: name a node")]
+    #[error("only the clients of a workload reveal the leader: name a node")]
     LeaderUnknown,
     /// The target is a client, but no adapter matches it.
     #[error("only a client with an adapter can be paused, and it has no `process`")]

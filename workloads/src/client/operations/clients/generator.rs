@@ -8,6 +8,7 @@ use super::{BoundOp, TemplateGenerator, build_request};
 use crate::client::generator::{
     ClientContext, GeneratedOp, Generator, OpOutcome, ScriptError, default_interpret_response,
 };
+use crate::client::http::HttpMeaning;
 use crate::client::operations::exchange::ResponseKind;
 use crate::random::RandomStream;
 use crate::syntax::pattern::{OwnedBindings, Pattern, to_plain_string};
@@ -106,6 +107,18 @@ impl Generator for TemplateGenerator<'_> {
         }
         self.fallback_random = random;
         op
+    }
+
+    fn http_meaning(&self, process: ClientContext, response: &Body) -> HttpMeaning {
+        let Some(BoundOp { index, bindings }) = &self.slots[process.slot].pending else {
+            return HttpMeaning::Unspecified;
+        };
+        let exchange = &self.operations.ops[*index].exchange;
+        match exchange.match_response(&Value::Object(response.clone()), bindings) {
+            Some((ResponseKind::NotLeader, _)) => HttpMeaning::NotLeader,
+            Some(_) => HttpMeaning::Outcome,
+            None => HttpMeaning::Unspecified,
+        }
     }
 
     fn follow_up_request(&mut self, process: ClientContext, reply: &Reply) -> Option<Request> {
