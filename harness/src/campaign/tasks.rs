@@ -107,11 +107,14 @@ impl Task for RunTask {
             let request = self.to_request(RunLocation::Exact(dir.clone()));
             record.diagnosis = Some(diagnose(
                 &request,
-                &run,
+                &mut run,
                 &record.faults,
                 questions,
                 executor,
             )?);
+            if run.evidence.faults.is_some() {
+                write_verdict(&dir, &run)?;
+            }
         }
 
         if run.verdict == Verdict::Valid && !self.is_example && record.late_s.is_none() {

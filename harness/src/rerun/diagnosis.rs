@@ -8,6 +8,7 @@ use checker::report::{AnomalyCategory, AnomalyKind};
 use results::VerdictDocument;
 use results::campaign::Diagnosis;
 use workloads::campaign::LONG_DEADLINE_S;
+use workloads::fault::Fault;
 
 use super::Rerun;
 use super::shrink::{Miss, RunTrace, ShrinkStep, Shrinker, Target};
@@ -28,10 +29,10 @@ pub(crate) struct Questions {
     pub(crate) is_only_late: bool,
 }
 
-/// Diagnoses `run`, which has failed with `faults`.
+/// Diagnoses `run`, which has failed with `faults`, and adds the result to its evidence.
 pub(crate) fn diagnose(
     request: &RunRequest,
-    run: &VerdictDocument,
+    run: &mut VerdictDocument,
     faults: &[String],
     questions: Questions,
     executor: &mut Executor,
@@ -66,6 +67,8 @@ pub(crate) fn diagnose(
 
     let mut shrinker = Shrinker::new(start, RunTrace::default());
     let mut fatal_error = None;
+    // The lists of random faults with which the failure does not occur.
+    let mut harmless = Vec::new();
     shrinker.apply(&[ShrinkStep::FaultKinds], &mut |candidate, state| {
         if candidate.options.nemesis.is_empty() && !questions.needs_faults {
             return Some(Err(Miss::Passed));
@@ -76,7 +79,11 @@ pub(crate) fn diagnose(
 
         let trial = execute(candidate.clone());
         let trial = trial.map_err(|error| fatal_error = Some(error)).ok()?;
-        Some(target.find_in(&trial.checks).map(|()| RunTrace::default()))
+        let outcome = target.find_in(&trial.checks);
+        if outcome.is_err() && trial.verdict != Verdict::Unknown {
+            harmless.push(candidate.options.nemesis.clone());
+        }
+        Some(outcome.map(|()| RunTrace::default()))
     });
     if let Some(error) = fatal_error {
         return Err(error);
@@ -87,10 +94,35 @@ pub(crate) fn diagnose(
     removed.retain(|kind| !shrinker.best().options.nemesis.contains(kind));
     let mut needed = faults.to_vec();
     needed.retain(|name| removed.iter().all(|kind| kind.as_str() != name));
+
+    if let Some(history) = &mut run.evidence.faults {
+        history.not_needed =
+            Vec::from_iter(faults.iter().filter(|name| !needed.contains(name)).cloned());
+        history.needed = if !questions.needs_faults && needed.len() == 1 {
+            needed.clone()
+        } else {
+            proven_kinds(&shrinker.best().options.nemesis, &harmless)
+        };
+    }
     Ok(Diagnosis {
         faults: needed,
         recovers_after_s,
     })
+}
+
+/// Returns the kinds that a run without the failure has lacked, although it had all `remaining`
+/// others. The search may have ended before it had tried each.
+fn proven_kinds(remaining: &[Fault], harmless: &[Vec<Fault>]) -> Vec<String> {
+    let lacks_only = |tried: &[Fault], kind: &Fault| {
+        remaining
+            .iter()
+            .all(|other| tried.contains(other) == (other != kind))
+    };
+    remaining
+        .iter()
+        .filter(|kind| harmless.iter().any(|tried| lacks_only(tried, kind)))
+        .map(ToString::to_string)
+        .collect()
 }
 
 /// Returns whether the run was still waiting for something that more time could bring.

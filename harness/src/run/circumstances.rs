@@ -9,9 +9,10 @@ use vtime::Impact;
 use workloads::event::ExitStatus;
 use workloads::fault::ProcessState;
 
-use super::clock::describe_diagnostics;
+use super::clock::{describe_diagnostics, describe_selected};
 use super::denials::{self, Denial};
 use super::host::Host;
+use super::refusals::may_explain_tests;
 use crate::driver::{NodeReport, RunSpec};
 use crate::prepare::scenario::Machine;
 use crate::program::diagnose::{Lack, stop_reason};
@@ -46,9 +47,12 @@ impl EndedRun<'_> {
             ..Circumstances::default()
         };
         if let Some(world) = self.host.world() {
-            let describe = |impact| describe_diagnostics(world, self.spec.plan, impact);
-            circumstances.refusals = describe(Impact::Refusal);
-            circumstances.blind_spots = describe(Impact::BlindSpot);
+            let plan = self.spec.plan;
+            let checks = &self.outcome.report.checks;
+            circumstances.refusals = describe_selected(world, plan, |diagnostic| {
+                diagnostic.impact == Impact::Refusal && may_explain_tests(diagnostic, checks)
+            });
+            circumstances.blind_spots = describe_diagnostics(world, plan, Impact::BlindSpot);
         }
 
         // A program that has coped with the machine needs no excuse.

@@ -6,7 +6,7 @@ use checker::formatting::format_truncated_list;
 use engine::plan::Plan;
 use jiff::Timestamp;
 use results::document::{DeterminismLevel, TimeMode};
-use vtime::{Impact, Settings, World};
+use vtime::{Diagnostic, Impact, Settings, World};
 use workloads::Scenario;
 use workloads::options::StartDate;
 
@@ -173,9 +173,18 @@ impl Reproducibility {
 
 /// Formats each distinct diagnostic of this impact once, with the nodes that it applies to.
 pub(super) fn describe_diagnostics(world: &World, plan: &Plan, impact: Impact) -> Vec<String> {
+    describe_selected(world, plan, |diagnostic| diagnostic.impact == impact)
+}
+
+/// Like [`describe_diagnostics`], for any selection.
+pub(super) fn describe_selected(
+    world: &World,
+    plan: &Plan,
+    is_selected: impl Fn(&Diagnostic) -> bool,
+) -> Vec<String> {
     let mut nodes_by_message: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for diagnostic in world.diagnostics().iter() {
-        if diagnostic.impact != impact || plan.harmless_refusals.contains(&diagnostic.message) {
+        if !is_selected(&diagnostic) || plan.harmless_refusals.contains(&diagnostic.message) {
             continue;
         }
 

@@ -111,6 +111,10 @@ pub(super) fn write_verdict(
     };
 
     add_evidence(&mut document, run.stacks, &run.switches);
+    if plan.layout.has_network && document.verdict == Verdict::Invalid {
+        // A line that is too long to be read must not cost the run its verdict.
+        document.evidence.faults = directory.collect_faults(&document).unwrap_or_default();
+    }
     setup::describe(&mut document, plan, scenario, settings);
     if let Some(project) = &program.cluster_dir {
         super::source_lines::quote(&mut document, project, settings);

@@ -34,6 +34,7 @@ mod host;
 pub(crate) mod plan_file;
 mod recheck;
 pub mod recorded_run;
+mod refusals;
 pub mod report;
 mod reuse;
 mod setup;

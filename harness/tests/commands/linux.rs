@@ -17,12 +17,49 @@ fn files_and_sockets_behave_as_on_linux() {
         0,
         "PASS: 18 tests passed ...",
     );
-    env.assert_prints(
-        &format!("{TEST} -- python3 kernel.py Urgent"),
-        3,
-        "UNKNOWN: ... (MSG_OOB)...",
-    );
+    env.assert_succeeds(&format!("{TEST} -- python3 kernel.py Urgent Runtimes"));
     env.assert_succeeds(&format!("{TEST} -- sh -c 'test $(date +%F) = 2027-01-01'"));
+}
+
+#[test]
+fn random_socket_calls_have_the_results_of_the_kernel() {
+    let env = require!(TestEnv::new());
+    env.write(
+        "calls.py",
+        include_str!("../fixtures/commands/socket_calls.py"),
+    );
+    let count = if support::is_nightly() { 5000 } else { 300 };
+
+    env.assert_succeeds(&format!("python3 calls.py record linux.json {count}"));
+    let output = env.run_shell(&format!("{TEST} -- python3 calls.py compare linux.json"));
+    let differences = env.stdout("cat runs/latest/nodes/test.stdout.log");
+    assert_eq!(
+        differences.trim(),
+        format!("0 of {count} sequences differ"),
+        "{output}"
+    );
+}
+
+#[test]
+fn refusal_excuses_only_the_test_that_met_it() {
+    let env = require!(TestEnv::new());
+    env.write(
+        "test_two.py",
+        "import fcntl, os, unittest
+class Two(unittest.TestCase):
+    def test_refused(self):
+        fcntl.fcntl(os.open('.', os.O_RDONLY), fcntl.F_NOTIFY, fcntl.DN_CREATE)
+    @unittest.expectedFailure
+    def test_coping(self):
+        self.test_refused()
+    def test_wrong(self):
+        self.assertEqual(1, 2)",
+    );
+
+    let run = |tests| format!("{TEST} -- python3 -m unittest {tests}");
+    env.assert_prints(&run("-k refused"), 3, "UNKNOWN: ... EINVAL ...");
+    env.assert_prints(&run("-k coping -k wrong"), 1, "FAIL: ...test_wrong ...");
+    env.assert_exits(&run("-k refused -k wrong"), 1);
 }
 
 #[test]

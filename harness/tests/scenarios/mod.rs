@@ -8,7 +8,9 @@ mod commands;
 pub(crate) mod composition;
 mod conformance;
 pub(crate) mod coverage;
+mod fault_history;
 pub(crate) mod fixture;
+mod leaders;
 mod linux;
 mod network;
 mod replicas;
@@ -190,6 +192,19 @@ fn build_failure_quotes_output() {
     let anomaly = verdict["checks"][0]["anomalies"][0].to_string();
     assert!(anomaly.contains("build-failed"), "{anomaly}");
     assert!(anomaly.contains("undefined: x"), "{anomaly}");
+}
+
+#[test]
+fn failed_build_outside_the_project_names_dir() {
+    let env = require!(support::test_env::TestEnv::with_any_clock());
+    env.write("build.sh", "");
+    env.write(
+        "s.toml",
+        "scenario = { name = 's', workload = 'echo' }
+        process = [{ name = 'p', build = ['sh', '-c', '. ./build.sh'], command = ['cat'] }]",
+    );
+
+    env.assert_prints("splitbrain test s.toml", 1, "... set `dir = ...");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Determinism tests for programs in seven languages and for the starter templates. In virtual
+//! Determinism tests for programs in nine languages and runtimes and for the starter templates. In virtual
 //! time, the same seed must produce the same journal, and a different seed a different one.
 //!
 //! Each program gossips clock readings, random bytes, process ids, addresses and hash map order, so
@@ -85,7 +85,7 @@ impl Executable {
 /// Asserts that all programs in `language` are deterministic in virtual time.
 fn assert_deterministic(language: &str) {
     require!(host::exact_replay());
-    let scratch = scratch_dir(language);
+    let scratch = scratch_dir(&language.replace('#', "-sharp"));
     let tries_other_seed = language == "C";
     let mut flags = FAULT_RUN_FLAGS.to_vec();
     if !is_nightly() {
@@ -142,9 +142,20 @@ fn ruby_is_deterministic() {
 }
 
 #[test]
-#[ignore = "slow"]
 fn java_is_deterministic() {
     assert_deterministic("Java");
+}
+
+#[test]
+#[ignore = "needs the .NET SDK"]
+fn c_sharp_is_deterministic() {
+    assert_deterministic("C#");
+}
+
+#[test]
+#[ignore = "needs Bun"]
+fn bun_is_deterministic() {
+    assert_deterministic("Bun");
 }
 
 /// The JVM creates files at fixed paths based on its pid. The virtual pid is the same in every run,
@@ -173,7 +184,9 @@ fn concurrent_java_runs_do_not_interfere() {
 
 #[test]
 fn every_language_has_two_styles_and_a_test() {
-    let languages = ["C", "Rust", "Python", "Go", "Node.js", "Ruby", "Java"];
+    let languages = [
+        "C", "Rust", "Python", "Go", "Node.js", "Ruby", "Java", "C#", "Bun",
+    ];
 
     for program in PROGRAMS {
         assert!(

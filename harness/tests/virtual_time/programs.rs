@@ -122,6 +122,30 @@ pub(crate) const PROGRAMS: &[Program] = &[
         style: "threads",
         features: "`wait` and `notifyAll`, futures, garbage collection",
     },
+    Program {
+        language: "C#",
+        file: "csharp/Tasks.cs",
+        style: "async",
+        features: "the thread pool, `Task.Delay`",
+    },
+    Program {
+        language: "C#",
+        file: "csharp/Threads.cs",
+        style: "threads",
+        features: "`Thread.Sleep`, garbage collection",
+    },
+    Program {
+        language: "Bun",
+        file: "javascript/bun_lines.mjs",
+        style: "events",
+        features: "readline, an interval, thread pool jobs",
+    },
+    Program {
+        language: "Bun",
+        file: "javascript/bun_stream.mjs",
+        style: "async",
+        features: "an iterator over stdin, `Bun.sleep`",
+    },
 ];
 
 /// The binary and arguments that start a built program.
@@ -172,6 +196,10 @@ impl Program {
             "Rust" => Executable::new(self.compile_rust()?),
             "Go" => Executable::new(self.compile_go(&build_dir)?),
             "Java" => self.compile_java(&build_dir)?,
+            "C#" => self.compile_c_sharp(&build_dir)?,
+            "Bun" => {
+                self.interpreter_command("bun", "console.log(process.execPath)", &build_dir)?
+            }
             "Python" => self.interpreter_command(
                 "python3",
                 "import sys; print(sys.executable)",
@@ -255,6 +283,22 @@ impl Program {
             bin: Path::new(home).join("bin/java"),
             args: vec!["-cp".to_owned(), class_path, self.stem().to_owned()],
         })
+    }
+
+    fn compile_c_sharp(&self, build_dir: &Path) -> Result<Executable, Skip> {
+        let mut dotnet = host::program("dotnet")?;
+        // With this directory as its only source of packages, the build needs no network.
+        dotnet
+            .args(["build", "--disable-build-servers", "--source", "."])
+            .args(["--configuration", "Release", "--output", self.stem()])
+            .arg(format!("-p:StartupObject={}", self.stem()))
+            .env("DOTNET_CLI_TELEMETRY_OPTOUT", "1")
+            .env("DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE", "1")
+            .env("DOTNET_SYSTEM_GLOBALIZATION_INVARIANT", "1")
+            .current_dir(build_dir);
+        assert_success(&mut dotnet);
+
+        Ok(Executable::new(build_dir.join(self.stem()).join("Node")))
     }
 
     fn interpreter_command(

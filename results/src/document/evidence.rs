@@ -6,7 +6,7 @@ use checker::EventKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{SwitchEvidence, UncaughtError};
+use super::{FaultHistory, SwitchEvidence, UncaughtError};
 
 /// The operations and messages that the anomalies of a run refer to.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -34,6 +34,9 @@ pub struct Evidence {
     /// The thread switches that `--explore` forced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub switches: Option<SwitchEvidence>,
+    /// The faults that came before the failure of a server.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub faults: Option<FaultHistory>,
     /// The software under test, if the run failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub setup: Option<Setup>,

@@ -239,6 +239,7 @@ fn evidence() -> Evidence {
         ..add.clone()
     };
     Evidence {
+        faults: None,
         setup: None,
         sequence: Vec::new(),
         stacks: None,

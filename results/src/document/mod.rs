@@ -10,6 +10,7 @@ mod class;
 mod conclusion;
 mod environment;
 mod evidence;
+mod fault_history;
 mod finding;
 mod grade;
 mod item;
@@ -37,6 +38,7 @@ pub use evidence::{
     Evidence, EvidenceCompletion, EvidenceEvent, EvidenceMessage, EvidenceOp, NodeStacks,
     SequenceRow, Setup, StderrExcerpt, ThreadStack, TrafficSummary,
 };
+pub use fault_history::{FaultHistory, PastFault};
 pub use finding::FindingKey;
 pub(crate) use finding::as_pairs;
 pub use grade::GradeDocument;

@@ -11,6 +11,7 @@ mod create;
 mod error;
 mod events;
 mod excerpt;
+mod faults;
 mod files;
 mod format;
 mod header;
@@ -37,6 +38,7 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 use workloads::event::RUN_FORMAT;
 
+use crate::document::FaultHistory;
 use crate::document::{EnvironmentDocument, Evidence, SequenceRow, VerdictDocument};
 pub(crate) use create::world_readable_permissions;
 pub use create::{IGNORE_FILE, IGNORE_TEXT, LATEST_LINK, create_unique_dir};
@@ -280,6 +282,17 @@ impl RunDir {
     /// must have been flushed.
     pub fn collect_evidence(&self, query: &EvidenceQuery) -> Result<Evidence, RunDirError> {
         lookup::collect_evidence(self, query)
+    }
+
+    /// Lists the faults before the first anomaly of `run`, which has its other evidence.
+    pub fn collect_faults(
+        &self,
+        run: &VerdictDocument,
+    ) -> Result<Option<FaultHistory>, RunDirError> {
+        match run.primary_anomaly() {
+            Some(anomaly) => faults::collect(self, anomaly, &run.evidence),
+            None => Ok(None),
+        }
     }
 
     /// Returns the rows that concern the primary anomaly, for a run that is too large to be shown

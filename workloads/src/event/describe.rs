@@ -10,6 +10,9 @@ use super::{
 const NO_LEADER_HINT: &str =
     r#"Expected `{"type": "leader_ok", "node": "n0"}`, with the name or the address of a node."#;
 
+const LACKS_DIR: &str =
+    " It ran in the node's own directory. To build in a copy of the project, set `dir = \".\"`.";
+
 impl ProblemEvent {
     /// Describes the problem in one or two sentences, given the node and the time of its event.
     #[must_use]
@@ -115,6 +118,7 @@ impl ProblemEvent {
             }
             Symptom::BuildFailed {
                 is_preparation,
+                lacks_dir,
                 command,
                 failure,
                 output,
@@ -124,7 +128,8 @@ impl ProblemEvent {
                 } else {
                     "Building"
                 };
-                format!("{action} {node} with `{command}` failed: {failure}. {output}")
+                let hint = if *lacks_dir { LACKS_DIR } else { "" };
+                format!("{action} {node} with `{command}` failed: {failure}. {output}{hint}")
             }
             Symptom::ServerExited {
                 exit,

@@ -87,6 +87,9 @@ pub enum Symptom {
     /// A command failed that builds the program, or that prepares the node's directory.
     BuildFailed {
         is_preparation: bool,
+        /// Whether a build ran in the node's own directory, because its process has no `dir`.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        lacks_dir: bool,
         command: String,
         failure: BuildFailure,
         output: OutputTail,

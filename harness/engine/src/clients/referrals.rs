@@ -135,7 +135,10 @@ impl Clients<'_> {
         let layout = &cx.plan.layout;
         let (server, path) = match location {
             Some(Location { server, path }) => (server, Some(path)),
-            None => (Server::at_first_port(layout, self.next_node(layout, client)), None),
+            None => (
+                Server::at_first_port(layout, self.next_node(layout, client)),
+                None,
+            ),
         };
 
         let Some(pending) = &mut self.all[client.0].pending else {
@@ -171,7 +174,9 @@ impl Clients<'_> {
         {
             return leader;
         }
-        let next = layout.workload_position(current).map_or(0, |index| index + 1);
+        let next = layout
+            .workload_position(current)
+            .map_or(0, |index| index + 1);
         layout.workload_nodes[next % layout.workload_nodes.len()]
     }
 

@@ -26,7 +26,7 @@ use super::router::Router;
 use super::router::streams::{Effect, Route, Step, Streams};
 use super::{Output, Timer};
 use crate::plan::Plan;
-pub(super) use requests::{Server, HttpError, HttpFailure, HttpResult, PartialResponse, Requester};
+pub(super) use requests::{HttpError, HttpFailure, HttpResult, PartialResponse, Requester, Server};
 use substitution::Substitutions;
 pub(super) use traffic::RequestText;
 use traffic::Traffic;

@@ -295,6 +295,7 @@ impl BuildError {
             CommandFailure::Failed(failure) => {
                 return Self::Failed(Box::new(Symptom::BuildFailed {
                     is_preparation,
+                    lacks_dir: step.kind == StepKind::Build && step.program.dir.is_none(),
                     command,
                     failure,
                     output: OutputTail::of_build(&error.output),

@@ -18,6 +18,7 @@
 //! | 0x029 | flag that forces polls, reads and yields to trap |
 //! | 0x02a | flag that the process is busy-waiting |
 //! | 0x02b | flag that the thread does nothing but read clocks |
+//! | 0x02c | the least time that a clock read takes |
 //! | 0x030 | address of Go's heap counter, and its limit for clock reads (x86-64 only) |
 //! | 0x040 | [`CLOCK_OFFSETS`]: offsets of clocks 0 to 11 from the process's time |
 //! | 0x100 | [`RANDOM_U32`]: the replacement for `std::random_device` |
@@ -91,6 +92,8 @@ pub(crate) struct PageState {
     pub(crate) is_spinning: bool,
     /// Whether clock reads take the time of `loop_read_cost_ns`.
     pub(crate) is_in_clock_loop: bool,
+    /// The least time that a clock read takes.
+    pub(crate) least_read_ns: u16,
     /// The address of the count of bytes that a Go program has allocated, or 0.
     pub(crate) counter_address: u64,
     /// The count above which clock reads trap.
@@ -130,6 +133,7 @@ impl PageState {
         bytes[41] = u8::from(self.trap_calls);
         bytes[42] = u8::from(self.is_spinning);
         bytes[43] = u8::from(self.is_in_clock_loop);
+        bytes[44..46].copy_from_slice(&self.least_read_ns.to_le_bytes());
         bytes[48..56].copy_from_slice(&self.counter_address.to_le_bytes());
         bytes[56..].copy_from_slice(&self.counter_limit.to_le_bytes());
         bytes

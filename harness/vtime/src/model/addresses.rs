@@ -81,14 +81,16 @@ pub(crate) fn loopback_like(ip: IpAddr) -> IpAddr {
     }
 }
 
-/// The local address of a listening TCP socket or of a UDP socket.
+/// The local address of a socket.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Binding {
     pub(crate) address: SocketAddr,
     /// Whether `IPV6_V6ONLY` is set.
     pub(crate) is_v6_only: bool,
-    /// Whether other sockets may have the same address, as with `SO_REUSEPORT`.
-    pub(crate) is_shared: bool,
+    /// Whether `SO_REUSEADDR` is set, and the socket does not listen.
+    pub(crate) reuses_address: bool,
+    /// Whether `SO_REUSEPORT` is set.
+    pub(crate) reuses_port: bool,
 }
 
 impl Binding {
@@ -102,10 +104,11 @@ impl Binding {
         is_covered && self.address.port() == to.port()
     }
 
-    /// Returns whether some address would reach both listeners, which is `EADDRINUSE`.
+    /// Returns whether some address would reach both sockets, which is `EADDRINUSE`.
     pub(crate) fn conflicts_with(self, other: Self) -> bool {
         let overlaps = self.accepts(other.address) || other.accepts(self.address);
-        let may_share = self.is_shared && other.is_shared;
+        let may_share = (self.reuses_address && other.reuses_address)
+            || (self.reuses_port && other.reuses_port);
         overlaps && !may_share
     }
 }
@@ -165,7 +168,8 @@ mod tests {
         Binding {
             address,
             is_v6_only,
-            is_shared: false,
+            reuses_address: false,
+            reuses_port: false,
         }
     }
 

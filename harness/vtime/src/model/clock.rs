@@ -14,6 +14,13 @@ pub(crate) const RESOLUTION_NS: TimeNs = 1_000;
 /// The number of clock reads in a row that are nearly free.
 const FREE_READS: TimeNs = 900;
 
+/// The time of a clock read in a process that calibrates a loop against the clock.
+///
+/// Computing takes no virtual time. .NET times a loop of `pause` instructions for up to this long,
+/// and multiplies its length by the share of time that is missing. Any shorter read therefore makes
+/// the loop grow exponentially, and such reads in all programs would let a log line move a run.
+pub(crate) const CALIBRATING_READ_NS: u16 = 4_000;
+
 /// Timed waits end at a multiple of this time, which is Linux's default timer slack.
 const TIMER_SLACK_NS: TimeNs = 50_000;
 

@@ -1,10 +1,12 @@
 //! The determinism level of a run, and the diagnostics that explain it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 /// Limit on the distinct diagnostics. Their messages can quote the arguments of system calls.
 const MAX_DIAGNOSTICS: usize = 1000;
+/// Limit on the running tests, and on the tests of one diagnostic.
+const MAX_TESTS: usize = 100;
 
 /// The degree of determinism of a run, ordered from least to most deterministic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -46,6 +48,8 @@ pub struct Diagnostic {
     pub count: u64,
     /// The consequence for the result of the run.
     pub impact: Impact,
+    /// The tests during which a refusal has occurred. `None` stands for any other time.
+    pub tests: BTreeSet<Option<String>>,
 }
 
 /// The consequence of a diagnostic for the result of a run.
@@ -66,6 +70,8 @@ pub enum Impact {
 pub struct Diagnostics {
     /// The occurrences by node and message.
     entries: BTreeMap<(Option<usize>, String), Occurrences>,
+    /// The tests that are running, each after its node, as far as their runners report them.
+    running_tests: BTreeSet<(usize, String)>,
 }
 
 /// The occurrences of one message on one node.
@@ -73,6 +79,7 @@ pub struct Diagnostics {
 struct Occurrences {
     count: u64,
     impact: Impact,
+    tests: BTreeSet<Option<String>>,
 }
 
 impl Diagnostics {
@@ -94,6 +101,16 @@ impl Diagnostics {
     /// Records that a program was denied a feature of Linux.
     pub fn record_refusal(&mut self, node: usize, message: impl Into<String>) {
         self.add(Some(node), message.into(), Impact::Refusal);
+    }
+
+    /// Records that a test of `node` has started or ended.
+    pub(crate) fn set_test_running(&mut self, node: usize, name: &str, is_running: bool) {
+        let test = (node, name.to_owned());
+        if !is_running {
+            self.running_tests.remove(&test);
+        } else if self.running_tests.len() < MAX_TESTS {
+            self.running_tests.insert(test);
+        }
     }
 
     /// Returns [`Determinism::Exact`], or `Determinism::Virtual` if any nondeterminism was
@@ -120,6 +137,7 @@ impl Diagnostics {
                 message: message.clone(),
                 count: occurrences.count,
                 impact: occurrences.impact,
+                tests: occurrences.tests.clone(),
             })
     }
 
@@ -137,11 +155,26 @@ impl Diagnostics {
             message = format!("had further {kind}, which are not listed");
         }
 
-        let occurrences = self
-            .entries
-            .entry((node, message))
-            .or_insert(Occurrences { count: 0, impact });
+        let occurrences = self.entries.entry((node, message)).or_insert(Occurrences {
+            count: 0,
+            impact,
+            tests: BTreeSet::new(),
+        });
         occurrences.count += 1;
+        if impact != Impact::Refusal {
+            return;
+        }
+
+        let running = self
+            .running_tests
+            .iter()
+            .filter(|(other, _)| Some(*other) == node);
+        let tests = Vec::from_iter(running.map(|(_, name)| Some(name.clone())));
+        if tests.is_empty() || occurrences.tests.len() >= MAX_TESTS {
+            occurrences.tests.insert(None);
+        } else {
+            occurrences.tests.extend(tests);
+        }
     }
 }
 

@@ -1,5 +1,6 @@
 //! Carries out the effects of the network on nodes and threads.
 
+use std::collections::BTreeSet;
 use std::os::fd::AsFd;
 use std::os::unix::ffi::OsStrExt;
 
@@ -31,6 +32,28 @@ impl World {
         self.apply_network_actions();
     }
 
+    /// Returns whether even small reads and writes on sockets go through their handlers.
+    pub(super) fn sees_all_socket_calls(&self) -> bool {
+        self.settings.is_precise && self.network.has_sockets()
+    }
+
+    /// Returns the inode numbers of the sockets that the processes on the host of `node` have open.
+    pub(super) fn open_sockets_near(&self, node: usize) -> BTreeSet<u64> {
+        let host = self.network.host_index(node);
+        let mut inodes = BTreeSet::new();
+        for process in self.tasks.processes().values() {
+            if self.network.host_index(process.node) != host {
+                continue;
+            }
+            let entries = std::fs::read_dir(format!("/proc/{}/fd", process.tid));
+            for entry in entries.into_iter().flatten().flatten() {
+                let target = std::fs::read_link(entry.path()).unwrap_or_default();
+                inodes.extend(socket_inode(target.as_os_str().as_bytes()));
+            }
+        }
+        inodes
+    }
+
     /// Returns whether the thread's new call must wait until the caller has delivered the traffic
     /// within its host. See `network/loopback.rs`.
     pub(super) fn must_await_loopback(&mut self, id: ThreadId) -> bool {
@@ -44,7 +67,8 @@ impl World {
             // Further data is newer than the call. Waiting for it too could starve the thread.
             self.network.has_loopback_error()
         } else {
-            self.update_network(Network::has_loopback_traffic)
+            self.update_network(Network::find_readable_sockets);
+            self.network.has_loopback_traffic()
         }
     }
 

@@ -45,6 +45,7 @@ impl World {
             group: parent_process.map_or(0, |parent| parent.group),
             session: parent_process.map_or(0, |parent| parent.session),
             pidfd: self.failures.check_resources(pidfd_open(tid)),
+            least_read_ns: 0,
             needs_injected_polls: parent_process.is_some_and(|parent| parent.needs_injected_polls),
             local_ns: parent_process.map_or(self.now_ns, |parent| parent.local_ns),
             cpu_ns: 0,

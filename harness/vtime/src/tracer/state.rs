@@ -251,6 +251,8 @@ pub(crate) struct Process {
     /// this process or an ancestor created a signalfd, or a thread does not share the
     /// descriptor table of a live leader.
     pub(crate) needs_injected_polls: bool,
+    /// The least time that a clock read takes.
+    pub(crate) least_read_ns: u16,
     /// Local virtual time, which runs ahead of the global clock as the process does work.
     pub(crate) local_ns: TimeNs,
     /// The time at which the process was created.

@@ -113,7 +113,8 @@ impl World {
         } else {
             read_cost_ns(clock, self.thread_process(id).local_ns)
         };
-        self.charge_time(id, cost_ns);
+        let least_ns = self.thread_process(id).least_read_ns.into();
+        self.charge_time(id, cost_ns.max(least_ns));
         if self.is_ahead(id) {
             self.charge_time(id, busy_read_jitter_ns(self.now_ns));
         }
@@ -314,9 +315,12 @@ impl World {
             has_runnable_sibling: process.has_yielded && self.has_ready_sibling(id),
             wake_slot: if may_defer_wake { WAKE_SLOT_OPEN } else { 0 },
             is_read_blocked: false,
-            trap_reads: process.needs_injected_polls || self.network.must_trap_reads(process.node),
+            trap_reads: process.needs_injected_polls
+                || self.network.must_trap_reads(process.node)
+                || self.sees_all_socket_calls(),
             trap_calls: self.network.uses_loopback(process.node),
             is_spinning: process.load.is_spinning,
+            least_read_ns: process.least_read_ns,
             is_in_clock_loop: self.is_in_clock_loop(id),
             counter_address: process.heap_counter.map_or(0, |counter| counter.address),
             counter_limit: process.heap_counter.map_or(0, HeapCounter::limit_bytes),

@@ -4,7 +4,7 @@ use checker::report::Anomaly;
 use maud::{Markup, html};
 
 use super::layout::{log_block, render_code_spans};
-use super::run::node_state;
+use super::run::{node_state, state_title};
 use super::sequence::{render_excerpt, render_whole_run};
 use super::table::{Cell, Controls, table};
 use crate::document::{ItemResult, Mismatch, VerdictDocument};
@@ -48,7 +48,7 @@ fn run_evidence(original: &VerdictDocument, trace: Option<&Trace>) -> Markup {
     let crashed_node = run.nodes.iter().find(|node| node.exit.is_some());
 
     html! {
-        (log_block("Node state", &state))
+        (log_block(state_title(run), &state))
         @if let Some(node) = crashed_node {
             (stderr_block(&node.id, &node.stderr_tail))
         } @else if let Some(excerpt) = &run.evidence.stderr {

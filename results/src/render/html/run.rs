@@ -45,7 +45,7 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> HtmlPage {
                 nav aria-label="Sections" {
                     @if has_smallest_run(run) { a href="#smallest" { "Smallest run" } }
                     @if has_viewer { a href="#viewer" { "Messages" } }
-                    @if !state.is_empty() { a href="#state" { "Node state" } }
+                    @if !state.is_empty() { a href="#state" { (state_title(run)) } }
                     @if cycle.is_some() { a href="#cycle" { "Cycle" } }
                     @if !plots.0.is_empty() { a href="#plots" { "Plots" } }
                     a href="#checks" { "Checks" }
@@ -59,7 +59,7 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> HtmlPage {
             @if let Some(error) = &run.evidence.uncaught { (uncaught_notice(error)) }
             (render_smallest_run(run))
             @if !state.is_empty() {
-                section #state { h2 { "Node state" } pre tabindex="0" { (state) } }
+                section #state { h2 { (state_title(run)) } pre tabindex="0" { (state) } }
             }
             @if let Some(cycle) = &cycle { (cycle) }
             (plots) (render_checks(run))
@@ -81,6 +81,15 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> HtmlPage {
         format!("{}: {}, {seed}", run.verdict.label(), run.workload),
         body,
     )
+}
+
+/// Returns the title for the text of [`node_state`].
+pub(super) fn state_title(run: &VerdictDocument) -> &'static str {
+    if run.evidence.faults.is_some() {
+        "Faults and node state"
+    } else {
+        "Node state"
+    }
 }
 
 fn has_smallest_run(run: &VerdictDocument) -> bool {

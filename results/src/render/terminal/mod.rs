@@ -6,6 +6,7 @@ mod campaign;
 mod check;
 mod class;
 mod escape;
+mod faults;
 mod grade;
 mod grid;
 mod list;

@@ -2,6 +2,7 @@
 
 use checker::formatting::{format_seconds, pluralize};
 
+use super::faults::render_faults;
 use super::list::render_list;
 use super::style::Style;
 use super::switches::render_switches;
@@ -11,13 +12,16 @@ use crate::document::{Evidence, NodeStacks, ThreadStack, TrafficSummary};
 /// The number of stacks, and of frames in each, that a short report shows.
 pub(super) const SHORT: usize = 4;
 
-/// Renders the stacks, the traffic summary and the thread switches, if there are any.
+/// Renders the faults, the stacks, the traffic summary and the thread switches, if there are any.
 pub(in crate::render) fn render_node_state(
     evidence: &Evidence,
     limit: usize,
     style: Style,
 ) -> String {
     let mut sections = Vec::new();
+    if let Some(faults) = &evidence.faults {
+        sections.push(render_faults(faults, limit.saturating_mul(2), style));
+    }
     if let Some(stacks) = &evidence.stacks {
         sections.push(render_stacks(stacks, limit, style));
     }

@@ -190,7 +190,10 @@ fn parse_response(
     if is_http(request) {
         normalize_http_response(cursor, kind, &mut fields);
     } else if kind == ResponseKind::NotLeader {
-        cursor.error(key, "only HTTP clients look for the leader: use `fail` instead");
+        cursor.error(
+            key,
+            "only HTTP clients look for the leader: use `fail` instead",
+        );
     } else {
         let default_type = format!("{}_ok", example_field(request, "type"));
         fields.entry("type").or_insert(default_type.into());

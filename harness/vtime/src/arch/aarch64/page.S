@@ -15,6 +15,7 @@
 .set TRAPS_CALLS, 0x29
 .set IS_SPINNING, 0x2a
 .set IN_CLOCK_LOOP, 0x2b
+.set LEAST_STEP, 0x2c
 .set BASES, 0x40
 .set STEP_NS, 1000
 .set LOOP_STEP_NS, 256
@@ -52,6 +53,9 @@
     ldrb w8, [x16, #IN_CLOCK_LOOP]
     cmp w8, #0
     csel x11, x11, x12, eq
+    ldrh w8, [x16, #LEAST_STEP]
+    cmp x11, x8
+    csel x11, x11, x8, hs
     add x9, x9, x11
     cmp x9, x10
     b.hi \else

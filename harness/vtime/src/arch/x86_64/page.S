@@ -25,6 +25,7 @@
 .set TRAPS_CALLS, 0x20029
 .set IS_SPINNING, 0x2002a
 .set IN_CLOCK_LOOP, 0x2002b
+.set LEAST_STEP, 0x2002c
 .set COUNTER, 0x20030
 .set COUNTER_LIMIT, 0x20038
 .set BASES, 0x20040
@@ -463,5 +464,9 @@ time_after_read:
     cmovb rax, r8
     jmp 3f
 2:  sub rax, rdx
-3:  cmp rax, [LIMIT]
+3:  movzx ecx, word ptr [LEAST_STEP]
+    add rcx, [LOCAL]
+    cmp rax, rcx
+    cmovb rax, rcx
+    cmp rax, [LIMIT]
 4:  ret

@@ -8,7 +8,8 @@ use hardware::socket::{ConnectError, ConnectionId, End, SocketCommand, SocketEve
 use nix::errno::Errno;
 use nix::sys::socket::{MsgFlags, recv};
 
-use super::{Action, Network, PendingConnection, SocketOwner, SocketState, TracerEnd};
+use super::events::is_closed;
+use super::{Action, Network, PendingConnection, Socket, SocketOwner, SocketState, TracerEnd};
 use crate::model::addresses::choose_socket;
 use crate::sys::fd::send_nonblocking;
 
@@ -36,13 +37,16 @@ impl Network {
                     ConnectError::TimedOut => libc::ETIMEDOUT,
                 };
                 // Closing with the plug unread makes the program's socket report an error.
-                self.set_socket_state(End::client(connection), SocketState::Failed(errno));
+                self.fail_socket(End::client(connection), SocketState::Failed, errno);
                 self.close_end(End::client(connection));
             }
             SocketCommand::Write(end, bytes) => {
                 self.update_end(end, |state| state.outbox.extend(&bytes[..]));
             }
-            SocketCommand::Shutdown(end) => self.update_end(end, |state| state.is_shut_down = true),
+            SocketCommand::Shutdown(end) => self.update_end(end, |state| {
+                state.is_shut_down = true;
+                state.has_received_fin = true;
+            }),
             SocketCommand::Release(end) => self.update_end(end, |state| state.is_released = true),
             SocketCommand::Throttle(end, is_on) => {
                 self.update_end(end, |state| state.is_throttled = is_on);
@@ -50,10 +54,9 @@ impl Network {
             SocketCommand::Reset(end) => self.reset(end),
             SocketCommand::TimeOut(end) => {
                 if let Some(state) = self.ends.get(&end) {
-                    self.timed_out_nodes.insert(state.node);
+                    self.trapping_nodes.insert(state.node);
                 }
-                self.set_socket_state(end, SocketState::Failed(libc::ETIMEDOUT));
-                self.reset(end);
+                self.abort(end, libc::ETIMEDOUT);
             }
             SocketCommand::Deliver(node, datagram) => {
                 self.deliver_datagram(node, datagram);
@@ -74,12 +77,16 @@ impl Network {
         }
     }
 
-    fn set_socket_state(&mut self, end: End, state: SocketState) {
-        if let Some(tracer_end) = self.ends.get(&end)
-            && let Some((_, owner)) = &tracer_end.socket
-            && let Some(socket) = self.sockets.get_mut(&owner.inode)
-        {
+    /// Returns the program's socket at an end.
+    fn socket_at(&mut self, end: End) -> Option<&mut Socket> {
+        let (_, owner) = self.ends.get(&end)?.socket.as_ref()?;
+        self.sockets.get_mut(&owner.inode)
+    }
+
+    fn fail_socket(&mut self, end: End, state: SocketState, errno: i32) {
+        if let Some(socket) = self.socket_at(end) {
             socket.state = state;
+            socket.error = Some(errno);
         }
     }
 
@@ -174,7 +181,9 @@ impl Network {
 
         self.actions.push_back(Action::Wake(state.node));
         self.readable.insert(end);
-        self.set_socket_state(end, SocketState::JustConnected);
+        if let Some(socket) = self.socket_at(end) {
+            socket.state = SocketState::JustConnected;
+        }
     }
 
     /// Writes an end's outbox to the program's socket, as far as it fits.
@@ -187,11 +196,12 @@ impl Network {
         if let Some((stream, _)) = &state.socket {
             while !state.outbox.is_empty() {
                 let (front, _) = state.outbox.as_slices();
-                match send_nonblocking(stream.as_fd(), front) {
+                match state.urgent.deliver(stream.as_fd(), front) {
                     Ok(count) => {
                         state.outbox.drain(..count);
                     }
                     Err(Errno::EAGAIN) => break,
+                    Err(_) if state.discards_input && !is_closed(stream) => state.outbox.clear(),
                     Err(_) => {
                         self.on_end_broken(end);
                         return;
@@ -206,6 +216,8 @@ impl Network {
                 self.actions.push_back(Action::Wake(node));
             }
             if state.outbox.is_empty() && state.is_released && !state.is_reset_pending {
+                // The byte that `shutdown` has left would cause an error.
+                let _ = recv(stream.as_raw_fd(), &mut [0], MsgFlags::MSG_DONTWAIT);
                 self.close_end(end);
                 return;
             }
@@ -233,16 +245,27 @@ impl Network {
         }
     }
 
-    /// Closes an end so that the program gets `ECONNRESET`. The kernel reports that error only if
-    /// the tracer leaves data unread, so one byte is first sent from the program's socket. If the
-    /// socket cannot be found, the program reads EOF instead.
+    /// Handles a reset from the peer. Linux reports one that follows the peer's FIN only to writers.
     pub(super) fn reset(&mut self, end: End) {
+        let is_half_closed = |state: &TracerEnd| state.has_received_fin && !state.has_seen_eof;
+        if self.ends.get(&end).is_some_and(is_half_closed) {
+            self.abort(end, libc::EPIPE);
+        } else {
+            self.abort(end, libc::ECONNRESET);
+        }
+    }
+
+    /// Closes an end so that the program gets `errno`. The kernel reports an error only if the
+    /// tracer leaves data unread, so one byte is first sent from the program's socket. If that is
+    /// impossible, only trapped calls fail, and others read EOF.
+    fn abort(&mut self, end: End, errno: i32) {
+        self.fail_socket(end, SocketState::Aborted, errno);
         let Some(state) = self.ends.get_mut(&end) else {
             return;
         };
 
         if state.plug_bytes.is_some() {
-            self.set_socket_state(end, SocketState::Failed(libc::ECONNRESET));
+            self.fail_socket(end, SocketState::Failed, errno);
         } else if let Some((stream, owner)) = state.socket.take() {
             self.actions.push_back(Action::Reset {
                 node: state.node,

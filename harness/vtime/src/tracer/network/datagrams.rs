@@ -5,7 +5,7 @@
 //! The kernel has a copy of the first one, for `poll` and `FIONREAD`.
 
 use std::collections::VecDeque;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 
 use bytes::Bytes;
@@ -55,6 +55,11 @@ impl Mailbox {
 
     pub(crate) fn front(&self) -> Option<&Delivery> {
         self.queue.front()
+    }
+
+    /// Returns the errno that the next call must report.
+    pub(crate) fn error(&self) -> Option<i32> {
+        self.front()?.as_ref().err().copied()
     }
 
     /// Removes the first entry. The caller has consumed the kernel's copy.
@@ -136,6 +141,11 @@ impl Network {
             return Ok(());
         }
 
+        if socket.local.is_none() {
+            // Linux binds the socket even if it then refuses the datagram.
+            self.choose_source(node, &mut socket, Ipv4Addr::LOCALHOST.into());
+            self.sockets.insert(inode, socket.clone());
+        }
         let peer = socket.peer;
         let to = to.or(peer).ok_or(libc::EDESTADDRREQ)?;
         if !self.has_route(to.ip()) {
@@ -161,7 +171,7 @@ impl Network {
         }
 
         let is_delivered = self.deliver_datagram(node, datagram);
-        if !is_delivered && peer == Some(to) && self.mailboxes[index].front().is_none() {
+        if !is_delivered && peer == Some(to) && self.mailboxes[index].error().is_none() {
             self.push_to_mailbox(index, Err(libc::ECONNREFUSED));
         }
         Ok(())
@@ -269,7 +279,13 @@ impl Network {
         let mailbox = &mut self.mailboxes[index];
         if mailbox.queued_bytes < MAX_MAILBOX_BYTES {
             mailbox.queued_bytes += payload(&delivery).len() + OVERHEAD_BYTES;
-            mailbox.queue.push_back(delivery);
+            // An error overtakes the datagrams.
+            let position = if delivery.is_ok() {
+                mailbox.queue.len()
+            } else {
+                0
+            };
+            mailbox.queue.insert(position, delivery);
         }
         if mailbox.queue.len() == 1 {
             mailbox.announce();

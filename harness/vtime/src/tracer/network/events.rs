@@ -45,7 +45,7 @@ impl Network {
     }
 
     /// Updates the set of readable ends, and handles closed listeners and new datagrams.
-    pub(super) fn find_readable_sockets(&mut self) {
+    pub(crate) fn find_readable_sockets(&mut self) {
         let mut has_closed_listener = false;
         let mut has_datagrams = false;
         let mut ready = [EpollEvent::empty(); 64];
@@ -112,7 +112,7 @@ impl Network {
         let Some(state) = self.ends.get_mut(&end) else {
             return false;
         };
-        if state.plug_bytes.is_some() || state.has_seen_eof {
+        if state.plug_bytes.is_some() {
             return false;
         }
         let Some((stream, owner)) = &state.socket else {
@@ -124,6 +124,17 @@ impl Network {
         let is_aborted = || {
             self.sockets[&inode].has_option(libc::SOL_SOCKET, libc::SO_LINGER) && is_closed(stream)
         };
+        if state.has_seen_eof {
+            // After `shutdown`, a `close` can still cause a reset. Without one, a socket also hangs
+            // up once both directions are shut down.
+            let has_unread_data = matches!(stream.take_error(), Ok(Some(_)));
+            let is_half_open = !state.has_received_fin && !state.discards_input;
+            if has_unread_data || (is_half_open && is_aborted()) {
+                self.remove_end(end);
+                self.report(node, SocketEvent::Reset(end));
+            }
+            return false;
+        }
 
         let event = match recv(stream.as_raw_fd(), &mut self.buffer, MsgFlags::MSG_DONTWAIT) {
             Err(Errno::EAGAIN) => return false,
@@ -132,6 +143,7 @@ impl Network {
                 SocketEvent::Eof(end)
             }
             Ok(count @ 1..) => {
+                state.urgent.on_collected(count);
                 SocketEvent::Data(end, Bytes::copy_from_slice(&self.buffer[..count]))
             }
             _ => {
@@ -149,6 +161,21 @@ impl Network {
         }
         self.report(node, event);
         has_data
+    }
+
+    /// Reports all that the program at `end` has sent, and then its FIN. Returns `None` if that has
+    /// happened before, or if the connection is not established.
+    pub(crate) fn finish_output(&mut self, end: End) -> Option<()> {
+        while self.read_end(end) {}
+        let state = self.ends.get_mut(&end)?;
+        if state.has_seen_eof || state.plug_bytes.is_some() {
+            return None;
+        }
+
+        state.has_seen_eof = true;
+        let node = state.node;
+        self.report(node, SocketEvent::Eof(end));
+        Some(())
     }
 
     /// Observes a write to the socket with this inode number, before it happens. Within a host, the
@@ -174,7 +201,7 @@ impl Network {
         let streams: Vec<_> = self
             .listeners
             .iter()
-            .map(|listener| (Some(listener.stream.as_fd()), libc::POLLRDHUP))
+            .map(|listener| (Some(listener.stream.as_fd()), 0))
             .collect();
 
         // `extract_if` visits the listeners in order, so each one gets its own result.
@@ -218,6 +245,6 @@ impl Network {
 }
 
 /// Returns whether the program has closed its side. A `shutdown` for writing does not hang up.
-fn is_closed(stream: &UnixStream) -> bool {
+pub(super) fn is_closed(stream: &UnixStream) -> bool {
     poll_all(&[(Some(stream.as_fd()), 0)]) == [true]
 }

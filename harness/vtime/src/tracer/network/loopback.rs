@@ -23,21 +23,22 @@ impl Network {
     }
 
     /// Returns whether a program has connected, written or closed within its host, and the caller
-    /// has yet to hear of it.
-    pub(crate) fn has_loopback_traffic(&mut self) -> bool {
-        self.find_readable_sockets();
-
+    /// has yet to hear of it. Call [`Self::find_readable_sockets`] first.
+    pub(crate) fn has_loopback_traffic(&self) -> bool {
         let has_data = self
             .readable
             .iter()
             .any(|end| self.is_loopback(*end) && !self.ends[end].is_throttled);
-        let is_connecting = self.events.iter().any(|event| match event.kind {
+        let has_events = self.events.iter().any(|event| match event.kind {
             EventKind::Socket(SocketEvent::Connect { connection, .. }) => {
                 self.is_loopback(End::client(connection))
             }
+            EventKind::Socket(SocketEvent::Data(end, _) | SocketEvent::Eof(end)) => {
+                self.is_loopback(end)
+            }
             _ => false,
         });
-        has_data || is_connecting || self.has_loopback_error()
+        has_data || has_events || self.has_loopback_error()
     }
 
     /// Returns whether traffic within a host has caused a refusal or a reset, which has yet to

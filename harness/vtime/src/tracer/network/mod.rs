@@ -11,11 +11,14 @@
 //!   socket of a program has a name, so nothing else can connect to it.
 //! - A listening socket has one byte to read for each connection that waits to be accepted.
 //! - A connecting socket is filled with a *plug* of unread bytes, so that it is not writable until
-//!   the tracer drains them.
+//!   the tracer drains them. A listening socket keeps its plug.
+//! - A socket reports an error only if the tracer closes its end with data unread. So `shutdown`
+//!   leaves one byte there, and otherwise a reset sends it.
 //!
 //! `commands` executes the caller's commands, and `events` collects what programs have sent.
 //! `datagrams` has the sockets without connections, and `loopback` the connections within a host.
-//! `tables` looks up and registers sockets for the system calls, which are in `syscalls::net`.
+//! `urgent` marks the urgent bytes of a connection. `tables` looks up and registers sockets for the
+//! system calls, which are in `syscalls::net`.
 
 mod commands;
 mod datagrams;
@@ -24,6 +27,7 @@ mod loopback;
 mod socket;
 mod tables;
 mod unix_names;
+mod urgent;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
@@ -71,8 +75,8 @@ pub(crate) struct Network {
     sockets: BTreeMap<u64, Socket>,
     /// The open UDP and netlink sockets, in the order of their creation.
     mailboxes: Vec<Mailbox>,
-    /// The nodes that have had a connection time out. Only a trapped read can report that error.
-    timed_out_nodes: BTreeSet<usize>,
+    /// The nodes that have had a timeout or urgent data, which only a trapped read can handle.
+    trapping_nodes: BTreeSet<usize>,
     /// The UDP ports that have ever been bound, each after the index of its host.
     udp_ports: BTreeSet<(usize, u16)>,
     listeners: Vec<Listener>,
@@ -204,6 +208,11 @@ pub(crate) struct TracerEnd {
     /// Bytes for the program that do not fit in its socket yet.
     outbox: VecDeque<u8>,
     is_shut_down: bool,
+    /// Whether the peer has sent its FIN.
+    has_received_fin: bool,
+    /// Whether the program has shut down its reading side, which the peer cannot notice.
+    discards_input: bool,
+    urgent: urgent::UrgentBytes,
     is_released: bool,
     /// Whether a reset from the same host has arrived before the program has accepted the
     /// connection.
@@ -384,7 +393,7 @@ impl Network {
     /// Returns whether a read by `node` may have a result that only the tracer knows.
     pub(crate) fn must_trap_reads(&self, node: usize) -> bool {
         let has_input = |mailbox: &Mailbox| mailbox.node == node && mailbox.front().is_some();
-        self.timed_out_nodes.contains(&node) || self.mailboxes.iter().any(has_input)
+        self.trapping_nodes.contains(&node) || self.mailboxes.iter().any(has_input)
     }
 
     /// Returns a new even connection ID.

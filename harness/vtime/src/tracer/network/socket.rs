@@ -24,11 +24,15 @@ pub(crate) struct Socket {
     /// `AF_INET`, `AF_INET6` or `AF_NETLINK`.
     pub(crate) family: i32,
     pub(crate) protocol: Protocol,
+    /// The node that has created it.
+    pub(crate) node: usize,
     /// The address from `bind`. `connect` makes `local` more specific.
     pub(crate) bound: Option<SocketAddr>,
     pub(crate) local: Option<SocketAddr>,
     pub(crate) peer: Option<SocketAddr>,
     pub(crate) state: SocketState,
+    /// The errno that the program has yet to see.
+    pub(crate) error: Option<i32>,
     pub(crate) end: Option<End>,
     /// The options that the program has set, by level and name. `SO_LINGER` is 1 if it makes
     /// `close` send a reset.
@@ -45,8 +49,10 @@ pub(crate) enum SocketState {
     /// Connected, but no `connect` call has returned that yet.
     JustConnected,
     Connected,
-    /// The connection failed with this errno, which becomes 0 once the program has seen it.
-    Failed(i32),
+    /// `connect` has failed, and no further `connect` call has returned that yet.
+    Failed,
+    /// The connection was established, and then was reset or timed out.
+    Aborted,
 }
 
 impl SocketState {
@@ -55,17 +61,19 @@ impl SocketState {
         match self {
             Self::JustConnected | Self::Connected => 1,
             Self::Connecting => 2,
-            Self::Fresh | Self::Failed(_) => 7,
+            Self::Fresh | Self::Failed | Self::Aborted => 7,
             Self::Listening => 10,
         }
     }
 }
 
 impl Socket {
-    pub(crate) fn new(family: i32, protocol: Protocol) -> Self {
+    pub(crate) fn new(node: usize, family: i32, protocol: Protocol) -> Self {
         Self {
             family,
             protocol,
+            node,
+            error: None,
             bound: None,
             local: None,
             peer: None,
@@ -99,13 +107,12 @@ impl Socket {
 
     /// Returns the binding that the socket has at `address`.
     pub(crate) fn binding(&self, address: SocketAddr) -> Binding {
-        let reuses_port = self.has_option(SOL_SOCKET, libc::SO_REUSEPORT);
-        let reuses_address =
-            self.protocol == Protocol::Udp && self.has_option(SOL_SOCKET, libc::SO_REUSEADDR);
+        let is_listening = self.state == SocketState::Listening;
         Binding {
             address,
             is_v6_only: self.has_option(IPPROTO_IPV6, libc::IPV6_V6ONLY),
-            is_shared: reuses_port || reuses_address,
+            reuses_address: self.has_option(SOL_SOCKET, libc::SO_REUSEADDR) && !is_listening,
+            reuses_port: self.has_option(SOL_SOCKET, libc::SO_REUSEPORT),
         }
     }
 

@@ -3,7 +3,8 @@
 use hardware::socket::End;
 
 use super::unix_names::UnixNames;
-use super::{Listener, Mailbox, Network, Socket};
+use super::{Listener, Mailbox, Network, Protocol, Socket, SocketState};
+use crate::model::addresses::Binding;
 use crate::tracer::state::ThreadId;
 
 /// Maximum number of open connection ends of one node.
@@ -18,6 +19,46 @@ impl Network {
     /// Adds or replaces a socket.
     pub(crate) fn save_socket(&mut self, inode: u64, socket: Socket) {
         self.sockets.insert(inode, socket);
+    }
+
+    pub(crate) fn has_sockets(&self) -> bool {
+        !self.sockets.is_empty()
+    }
+
+    /// Returns the TCP sockets near `node` that have been bound and do not listen, with their inode
+    /// numbers. Some may be closed.
+    pub(crate) fn bound_streams(&self, node: usize) -> impl Iterator<Item = (u64, Binding)> {
+        let host = self.host_index(node);
+        self.sockets.iter().filter_map(move |(&inode, socket)| {
+            socket.bound?;
+            let holds_port = socket.protocol == Protocol::Tcp
+                && socket.state != SocketState::Listening
+                && self.host_index(socket.node) == host;
+            holds_port.then_some((inode, socket.binding(socket.local?)))
+        })
+    }
+
+    /// Forgets a socket that no process has open.
+    pub(crate) fn unbind(&mut self, inode: u64) {
+        if let Some(socket) = self.sockets.get_mut(&inode) {
+            socket.bound = None;
+        }
+    }
+
+    /// Returns whether a socket has a connection that has not ended in both directions.
+    pub(crate) fn is_connected(&self, socket: &Socket) -> bool {
+        let is_established = matches!(
+            socket.state,
+            SocketState::JustConnected | SocketState::Connected
+        );
+        is_established && socket.end.is_none_or(|end| self.ends.contains_key(&end))
+    }
+
+    /// Records that the program at `end` has shut down its reading side.
+    pub(crate) fn discard_input(&mut self, end: End) {
+        if let Some(state) = self.ends.get_mut(&end) {
+            state.discards_input = true;
+        }
     }
 
     /// Returns whether a node may not pair another socket with the tracer.

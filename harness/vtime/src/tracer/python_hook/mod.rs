@@ -64,9 +64,16 @@ impl World {
 
     pub(super) fn on_test_record(&mut self, id: ThreadId, text: &str) {
         let node = self.node_index(id);
+        let text = &text[..text.floor_char_boundary(MAX_RECORD_BYTES)];
+        // A record starts with a process ID, a status and the name of a test.
+        if let [_, status, name] = Vec::from_iter(text.split('\n').take(3))[..] {
+            self.diagnostics
+                .set_test_running(node, name, status == "running");
+        }
+
         let records = &mut self.nodes[node].test_records;
         if records.len() < MAX_PENDING_RECORDS {
-            records.push(text[..text.floor_char_boundary(MAX_RECORD_BYTES)].to_owned());
+            records.push(text.to_owned());
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::mem::offset_of;
 
 use super::{Syscall, SyscallAction, fail_with, succeed_if};
+use crate::model::clock::CALIBRATING_READ_NS;
 use crate::model::clock::ClockKind;
 use crate::tracer::World;
 use crate::tracer::fields::write_u64;
@@ -92,4 +93,10 @@ pub(super) fn write_rusage(call: &Syscall, address: u64, cpu_ns: u64) -> bool {
     write_u64(&mut usage, MICROSECONDS, cpu_ns % 1_000_000_000 / 1_000);
     write_u64(&mut usage, MAX_RSS, RESIDENT_KIB);
     call.memory.write(address, &usage)
+}
+
+/// Observes the call with which .NET starts, even if it is linked into a native executable.
+pub(super) fn membarrier(world: &mut World, call: &Syscall) -> SyscallAction {
+    world.thread_process_mut(call.thread).least_read_ns = CALIBRATING_READ_NS;
+    SyscallAction::PassThrough
 }

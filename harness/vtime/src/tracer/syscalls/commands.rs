@@ -2,6 +2,7 @@
 
 use std::mem::offset_of;
 
+use super::fd_probe::fd_target;
 use super::nonblocking::{self, RetriedCall};
 use super::unsupported::{record_refusal, unclassified};
 use super::{Syscall, SyscallAction, fail_with, net, pipes, succeed_if};
@@ -121,8 +122,12 @@ fn to_virtual(world: &World, call: &Syscall, id: i32) -> i32 {
 pub(super) fn ioctl(world: &mut World, call: &Syscall) -> SyscallAction {
     match u64::from(call.args[1] as u32) {
         libc::FIONBIO => pipes::set_output_flags(world, call),
-        libc::FIONREAD => SyscallAction::PassThrough,
+        libc::FIONREAD => net::count_input(world, call),
         libc::SIOCGIFNAME..libc::SIOCSIFTXQLEN => net::ioctl(world, call),
+        // Bun asks this of its standard streams. Only a pseudo-terminal has a number.
+        libc::TIOCGPTN if !fd_target(call, call.int_arg(0)).ends_with(b"ptmx") => {
+            fail_with(libc::ENOTTY)
+        }
         _ => unclassified(world, call),
     }
 }

@@ -2,6 +2,7 @@
 
 use syscalls::Sysno;
 
+use super::fd_probe::fd_target;
 use super::table::{self, Handler, Row};
 use super::{
     Syscall, SyscallAction, changes, closed, disk, fail_with, hooks, metadata, multiplex, net,
@@ -98,6 +99,13 @@ fn choose_action(world: &mut World, call: &Syscall, row: &Row) -> SyscallAction 
 
     // The call may have been trapped only for the sake of simulated disks or of exploration.
     if !row.condition.holds(world.filter_features(), &call.args) {
+        if let Handler::Send(transfer) = row.handler
+            && world.sees_all_socket_calls()
+            && let Some(action) =
+                net::send(world, call, transfer, &fd_target(call, call.int_arg(0)))
+        {
+            return action;
+        }
         return SyscallAction::PassThrough;
     }
 

@@ -6,14 +6,16 @@
 
 use std::ffi::OsStr;
 use std::fs;
+use std::mem::offset_of;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use super::fd_probe::socket_inode;
-use super::{Syscall, SyscallAction, fail_with, layers, procfs};
+use super::{Buffer, Syscall, SyscallAction, fail_with, layers, procfs};
 use crate::image::page::PATH_ADDRESSES;
 use crate::model::files::NODE_SHM_DIR;
 use crate::tracer::World;
+use crate::tracer::fields::write_u64;
 use crate::tracer::network::Protocol;
 use PathArg::{At, Cwd, Target};
 
@@ -110,7 +112,7 @@ pub(super) fn translate(world: &World, call: &mut Syscall) {
 
 /// Translates the path or abstract name in the address of a `bind` or `connect` call.
 pub(super) fn translate_address(world: &World, call: &mut Syscall) {
-    translate_socket_address(world, call, 1);
+    translate_address_arg(world, call, 1);
 }
 
 /// Translates the destination of a `sendto` call.
@@ -123,8 +125,39 @@ pub(super) fn translate_destination(world: &World, call: &mut Syscall) {
         // TCP ignores a destination, which the Unix socket behind it would refuse.
         call.args[DEST_ADDR..].fill(0);
     } else {
-        translate_socket_address(world, call, DEST_ADDR);
+        translate_address_arg(world, call, DEST_ADDR);
     }
+}
+
+/// Translates the destination of a `sendmsg` call, in a copy of its header.
+pub(super) fn translate_message(world: &World, call: &mut Syscall) {
+    // A `struct msghdr` starts with a pointer and a length, like an `iovec`.
+    let header = call.args[1];
+    let given = match call.read_iovecs(header, 1).as_deref() {
+        Ok(&[name]) if name.address != 0 => name,
+        _ => return,
+    };
+    let real = if is_tcp(world, call) {
+        Some(Buffer::default())
+    } else {
+        real_socket_address(world, call, given)
+    };
+    if let Some(copy) = real.and_then(|name| copy_header(call, header, name)) {
+        call.args[1] = copy;
+    }
+}
+
+/// Returns the address of a copy of a `struct msghdr` that has another socket address.
+pub(super) fn copy_header(call: &Syscall, header: u64, name: Buffer) -> Option<u64> {
+    let mut bytes = call.memory.read_vec(header, size_of::<libc::msghdr>())?;
+    write_u64(&mut bytes, offset_of!(libc::msghdr, msg_name), name.address);
+    write_u64(
+        &mut bytes,
+        offset_of!(libc::msghdr, msg_namelen),
+        name.length,
+    );
+    let copy = PATH_ADDRESSES[1];
+    call.memory.write(copy, &bytes).then_some(copy)
 }
 
 fn is_tcp(world: &World, call: &Syscall) -> bool {
@@ -134,10 +167,18 @@ fn is_tcp(world: &World, call: &Syscall) -> bool {
         .is_some_and(|socket| socket.protocol == Protocol::Tcp)
 }
 
-fn translate_socket_address(world: &World, call: &mut Syscall, index: usize) -> Option<()> {
+fn translate_address_arg(world: &World, call: &mut Syscall, index: usize) {
+    if let Some(real) = real_socket_address(world, call, call.buffer_arg(index)) {
+        call.args[index] = real.address;
+        call.args[index + 1] = real.length;
+    }
+}
+
+/// Writes the `sockaddr_un` that the kernel must get, unless it is the same as `name`.
+fn real_socket_address(world: &World, call: &Syscall, name: Buffer) -> Option<Buffer> {
     let family = (libc::AF_UNIX as u16).to_le_bytes();
-    let length = (call.int_arg(index + 1) as usize).min(size_of::<libc::sockaddr_un>());
-    let address = call.memory.read_vec(call.args[index], length)?;
+    let length = (name.length as u32 as usize).min(size_of::<libc::sockaddr_un>());
+    let address = call.memory.read_vec(name.address, length)?;
     let sun_path = address.strip_prefix(&family)?;
 
     let host = world.network.host_index(world.node_index(call.thread));
@@ -145,18 +186,15 @@ fn translate_socket_address(world: &World, call: &mut Syscall, index: usize) -> 
         substitute.to_vec()
     } else {
         let given = sun_path.split(|byte| *byte == 0).next()?;
-        let mut path = real_path(world, call, Cwd(index), given)?;
+        let mut path = real_path(world, call, Cwd(1), given)?;
         path.push(0);
         path
     };
     let real_address = [&family[..], &real].concat();
-    if !write_path(call, PATH_ADDRESSES[0], &real_address) {
-        return None;
-    }
-
-    call.args[index] = PATH_ADDRESSES[0];
-    call.args[index + 1] = real_address.len() as u64;
-    Some(())
+    write_path(call, PATH_ADDRESSES[0], &real_address).then_some(Buffer {
+        address: PATH_ADDRESSES[0],
+        length: real_address.len() as u64,
+    })
 }
 
 /// Writes `path` to one of the [`PATH_ADDRESSES`]. Returns `false` if that is impossible.

@@ -34,6 +34,11 @@ pub(super) fn handle(world: &mut World, call: &Syscall, transfer: Transfer) -> S
         }
     }
 
+    // A read of urgent data never blocks.
+    if transfer.flags(call) & libc::MSG_OOB != 0 {
+        return pass_to_kernel(world, call, transfer);
+    }
+
     let probe = FdProbe::new(world, call, fd);
     if is_known_to_block(world, call) {
         return probe.block(world, call, POLLIN);
@@ -137,17 +142,22 @@ fn receive_all(world: &mut World, call: &Syscall, probe: FdProbe) -> SyscallActi
 
 /// Passes a call on a ready descriptor to the kernel. For a signalfd read, the sender's PID in the
 /// result is virtualized afterwards.
-fn pass_to_kernel(world: &World, call: &Syscall, transfer: Transfer) -> SyscallAction {
-    // TCP reports no source address, whereas the Unix socket behind it would report the hub's path.
+fn pass_to_kernel(world: &mut World, call: &Syscall, transfer: Transfer) -> SyscallAction {
     if let Some(length_pointer) = source_length_pointer(call, transfer)
         && let Some(inode) = fd_probe::socket_inode(&fd_probe::fd_target(call, call.int_arg(0)))
-        && world.network.socket(inode).is_some()
     {
-        call.memory.write(length_pointer, &0u32.to_le_bytes());
-        return SyscallAction::PassWithFixups(Fixups {
-            memory: Some((length_pointer, 0)),
-            ..Fixups::default()
-        });
+        // TCP reports no source address, whereas the Unix socket behind it would report the hub.
+        if world.network.socket(inode).is_some() {
+            call.memory.write(length_pointer, &0u32.to_le_bytes());
+            return SyscallAction::PassWithFixups(Fixups {
+                memory: Some((length_pointer, 0)),
+                ..Fixups::default()
+            });
+        }
+        let may_block = transfer.flags(call) & libc::MSG_WAITALL != 0;
+        if world.network.unix_names().entry_count() > 0 && !may_block {
+            return net::receive_with_sender(world, call, transfer).unwrap_or_else(fail_with);
+        }
     }
 
     let process = world.thread_process(call.thread);

@@ -5,7 +5,9 @@ use std::os::fd::AsFd;
 use hardware::socket::{End, SocketEvent};
 use libc::POLLOUT;
 
-use super::{NetResult, Target, create_socket, inject, pair_with_tracer, report_unsupported};
+use super::{
+    NetResult, Target, create_socket, inject, options, pair_with_tracer, report_unsupported,
+};
 use crate::arch::page::ADDRESS;
 use crate::sys::fd::send_nonblocking;
 use crate::tracer::World;
@@ -19,12 +21,11 @@ static PLUG: [u8; 56 << 10] = [0; _];
 pub(super) fn connect(world: &mut World, call: &Syscall, mut target: Target) -> NetResult {
     match target.socket.state {
         SocketState::Fresh => {}
-        SocketState::Failed(0) => replace_socket(world, call, &mut target)?,
-        SocketState::Failed(errno) => {
+        SocketState::Failed => {
             // Within a host, a refusal takes no time, and the program may try again at once.
             world.charge_empty_poll(call.thread);
-            target.socket.state = SocketState::Failed(0);
-            target.save(world);
+            let errno = target.socket.error.take().unwrap_or(libc::ECONNABORTED);
+            replace_socket(world, call, &mut target)?;
             return Err(errno);
         }
         SocketState::JustConnected => {
@@ -36,7 +37,9 @@ pub(super) fn connect(world: &mut World, call: &Syscall, mut target: Target) -> 
             let probe = FdProbe::new(world, call, target.owner.fd);
             return wait(world, call, probe, libc::EALREADY);
         }
-        SocketState::Connected | SocketState::Listening => return Err(libc::EISCONN),
+        SocketState::Aborted | SocketState::Connected | SocketState::Listening => {
+            return Err(libc::EISCONN);
+        }
     }
 
     let to = target.read_destination(call, call.buffer_arg(1))?;
@@ -87,7 +90,7 @@ fn wait(world: &mut World, call: &Syscall, probe: FdProbe, errno: i32) -> NetRes
 }
 
 /// Sends bytes until the socket is no longer writable, and returns their number.
-fn plug(world: &mut World, call: &Syscall, probe: &FdProbe) -> usize {
+pub(super) fn plug(world: &mut World, call: &Syscall, probe: &FdProbe) -> usize {
     const PAGE_BYTES: u64 = 4096;
     let mut total = 0;
     loop {
@@ -125,8 +128,11 @@ fn replace_socket(world: &mut World, call: &Syscall, target: &mut Target) -> Res
     inject(world, call, libc::SYS_dup3, &dup_args)?;
     inject(world, call, libc::SYS_close, &[new.fd as u64])?;
 
+    options::inherit(world, call, &target.socket, target.owner.fd);
     target.owner.inode = new.inode;
     target.socket.state = SocketState::Fresh;
+    target.socket.end = None;
+    target.socket.local = target.socket.bound;
     target.save(world);
     Ok(())
 }

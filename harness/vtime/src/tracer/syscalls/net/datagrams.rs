@@ -7,7 +7,7 @@ use hardware::socket::Datagram;
 use libc::{IPPROTO_IP, IPPROTO_IPV6, mmsghdr, msghdr};
 
 use super::{
-    AddressOutput, NetResult, Target, discard_input, report_unsupported, write_address,
+    AddressOutput, NetResult, Target, discard_input, inject, report_unsupported, write_address,
     write_memory,
 };
 use crate::model::interfaces;
@@ -215,6 +215,25 @@ pub(super) fn connect(world: &mut World, call: &Syscall, mut target: Target) -> 
     Ok(SyscallAction::Return(0))
 }
 
+/// Handles `shutdown`, which takes effect even if it fails.
+pub(super) fn shut_down(world: &mut World, call: &Syscall, is_connected: bool) -> NetResult {
+    inject(world, call, call.number, &call.args)?;
+    if is_connected {
+        Ok(SyscallAction::Return(0))
+    } else {
+        Err(libc::ENOTCONN)
+    }
+}
+
+/// Returns the error that an earlier datagram has caused, and clears it.
+pub(super) fn take_error(world: &mut World, call: &Syscall, target: &Target) -> Option<i32> {
+    let mailbox = find_mailbox(world, target)?;
+    let errno = world.network.mailbox(mailbox).error()?;
+    discard_input(world, call, &FdProbe::new(world, call, target.owner.fd));
+    world.network.pop_mailbox(mailbox);
+    Some(errno)
+}
+
 /// Handles `write` and its variants, which never block.
 pub(super) fn send(
     world: &mut World,
@@ -222,7 +241,17 @@ pub(super) fn send(
     transfer: Transfer,
     target: &Target,
 ) -> NetResult {
-    let mailbox = find_mailbox(world, target).ok_or(libc::EPIPE)?;
+    if transfer.flags(call) & libc::MSG_OOB != 0 {
+        return Err(libc::EOPNOTSUPP);
+    }
+    if let Some(errno) = take_error(world, call, target) {
+        return Err(errno);
+    }
+
+    let mailbox = world
+        .network
+        .find_mailbox(target.owner.inode)
+        .ok_or(libc::EPIPE)?;
     for_each_message(call, transfer, |message| {
         let bytes = message.read_payload(call)?;
         if message.control.length != 0 {

@@ -2,6 +2,7 @@
 //!
 //! - `server`: `bind`, `listen` and `accept`.
 //! - `client`: `connect`.
+//! - `streams`: sending, receiving and `shutdown` on TCP sockets.
 //! - `options`: socket options.
 //! - `unix`: keeps a program's own Unix sockets within its host.
 //! - `datagrams`: sending and receiving on UDP and netlink sockets.
@@ -12,6 +13,7 @@ mod datagrams;
 mod interfaces;
 mod options;
 mod server;
+mod streams;
 mod unix;
 
 use std::net::{Ipv4Addr, SocketAddr};
@@ -24,15 +26,14 @@ use nix::errno::Errno;
 use nix::sys::socket::{MsgFlags, UnixAddr, recv};
 
 use super::fd_probe::{FdProbe, fd_target, socket_inode};
-use super::unsupported::record_refusal;
 use super::{Buffer, Syscall, SyscallAction, Transfer, fail_with};
 use crate::image::page;
 use crate::model::addresses;
+use crate::tracer::World;
 use crate::tracer::network::{
     Mailbox, Network, Protocol, Socket, SocketOwner, SocketRole, SocketState,
 };
-
-use crate::tracer::World;
+pub(super) use unix::receive_with_sender;
 
 /// Address of the buffer for the arguments of injected socket calls.
 const ARGUMENT: u64 = page::SCRATCH + 128;
@@ -88,6 +89,23 @@ impl Target {
             .save_socket(self.owner.inode, self.socket.clone());
     }
 
+    /// Returns the error that the program has yet to see, and clears it.
+    fn take_error(&mut self, world: &mut World, call: &Syscall) -> Option<i32> {
+        if self.socket.protocol != Protocol::Tcp {
+            return datagrams::take_error(world, call, self);
+        }
+
+        let errno = self.socket.error.take()?;
+        self.save(world);
+        // The kernel has its own error, for `poll`. Reading it clears it.
+        let length = ARGUMENT + 4;
+        call.memory.write(length, &4_u32.to_le_bytes());
+        let [level, name] = [libc::SOL_SOCKET as u64, libc::SO_ERROR as u64];
+        let args = [call.args[0], level, name, ARGUMENT, length];
+        let _ = inject(world, call, libc::SYS_getsockopt, &args);
+        Some(errno)
+    }
+
     /// Reads a socket address.
     fn read_address(&self, call: &Syscall, name: Buffer) -> Result<SocketAddr, i32> {
         let length = (name.length as u32 as usize).min(addresses::SOCKADDR_IN6_BYTES);
@@ -125,6 +143,7 @@ pub(super) enum SocketCall {
     GetPeerName,
     GetOption,
     SetOption,
+    Shutdown,
 }
 
 /// Handles `socket`.
@@ -137,6 +156,14 @@ pub(super) fn ioctl(world: &mut World, call: &Syscall) -> SyscallAction {
     interfaces::ioctl(world, call).unwrap_or_else(fail_with)
 }
 
+/// Handles `FIONREAD`, which would count the connections that wait for a listener.
+pub(super) fn count_input(world: &World, call: &Syscall) -> SyscallAction {
+    match Target::find(world, call, &fd_target(call, call.int_arg(0))) {
+        Some(target) if target.socket.state == SocketState::Listening => fail_with(libc::EINVAL),
+        _ => SyscallAction::PassThrough,
+    }
+}
+
 /// Handles a call on a simulated socket, or on one of the program's own Unix sockets.
 pub(super) fn handle(world: &mut World, call: &Syscall, socket_call: SocketCall) -> SyscallAction {
     let Some(target) = Target::find(world, call, &fd_target(call, call.int_arg(0))) else {
@@ -146,10 +173,7 @@ pub(super) fn handle(world: &mut World, call: &Syscall, socket_call: SocketCall)
     let socket = &target.socket;
     let out = AddressOutput::from_call(call);
     let is_tcp = socket.protocol == Protocol::Tcp;
-    let is_connected = matches!(
-        socket.state,
-        SocketState::JustConnected | SocketState::Connected
-    );
+    let is_connected = world.network.is_connected(socket);
     let result = match socket_call {
         SocketCall::Bind => server::bind(world, call, target),
         SocketCall::Listen | SocketCall::Accept if !is_tcp => Err(libc::EOPNOTSUPP),
@@ -167,6 +191,8 @@ pub(super) fn handle(world: &mut World, call: &Syscall, socket_call: SocketCall)
             Some(peer) if is_connected => write_address(call, out, peer, socket.family),
             _ => Err(libc::ENOTCONN),
         },
+        SocketCall::Shutdown if !is_tcp => datagrams::shut_down(world, call, is_connected),
+        SocketCall::Shutdown => streams::shut_down(world, call, target),
         SocketCall::SetOption => options::set(world, call, target),
         SocketCall::GetOption => options::get(world, call, target),
     };
@@ -180,30 +206,16 @@ pub(super) fn receive(
     transfer: Transfer,
     link: &[u8],
 ) -> Option<SyscallAction> {
-    let mut target = Target::find(world, call, link)?;
-    if target.socket.protocol != Protocol::Tcp {
-        let result = datagrams::receive(world, call, transfer, &target);
-        return Some(result.unwrap_or_else(fail_with));
-    }
-
-    match target.socket.state {
-        SocketState::Fresh | SocketState::Listening => Some(fail_with(libc::ENOTCONN)),
-        SocketState::Failed(errno @ 1..) => {
-            // Data that arrived before the failure comes first.
-            let result = inject(world, call, call.number, &call.args);
-            if let Ok(count @ 1..) = result {
-                return Some(SyscallAction::Return(count));
-            }
-
-            target.socket.state = SocketState::Failed(0);
-            target.save(world);
-            Some(fail_with(errno))
-        }
-        _ => None,
-    }
+    let target = Target::find(world, call, link)?;
+    let result = if target.socket.protocol == Protocol::Tcp {
+        streams::receive(world, call, transfer, target)?
+    } else {
+        datagrams::receive(world, call, transfer, &target)
+    };
+    Some(result.unwrap_or_else(fail_with))
 }
 
-/// Handles a write to a UDP or netlink socket. `link` is the descriptor's target.
+/// Handles a write whose result the kernel does not know. `link` is the descriptor's target.
 pub(super) fn send(
     world: &mut World,
     call: &Syscall,
@@ -211,18 +223,13 @@ pub(super) fn send(
     link: &[u8],
 ) -> Option<SyscallAction> {
     if let Some(target) = Target::find(world, call, link) {
-        if target.socket.protocol != Protocol::Tcp {
-            let result = datagrams::send(world, call, transfer, &target);
+        let result = if target.socket.protocol == Protocol::Tcp {
+            streams::send(world, call, transfer, target)
+        } else {
+            Some(datagrams::send(world, call, transfer, &target))
+        };
+        if let Some(result) = result {
             return Some(result.unwrap_or_else(fail_with));
-        }
-        if transfer.flags(call) & libc::MSG_OOB != 0 {
-            record_refusal(
-                world,
-                call.thread,
-                "urgent data (MSG_OOB)",
-                libc::EOPNOTSUPP,
-            );
-            return Some(fail_with(libc::EOPNOTSUPP));
         }
     }
 
@@ -302,7 +309,7 @@ fn open_socket(world: &mut World, call: &Syscall) -> NetResult {
         }
     };
 
-    let mut socket = Socket::new(family, protocol);
+    let mut socket = Socket::new(node, family, protocol);
     let owner = if protocol == Protocol::Tcp {
         create_socket(world, call, kind, SOCK_STREAM)?
     } else {

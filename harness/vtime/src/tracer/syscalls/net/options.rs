@@ -3,10 +3,10 @@
 
 use libc::{IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, IPPROTO_UDP, SOL_SOCKET};
 
-use super::{NetResult, Target, report_unsupported, write_memory};
+use super::{ARGUMENT, NetResult, Target, inject, report_unsupported, write_memory};
 use crate::tracer::World;
 use crate::tracer::fields::read_i32;
-use crate::tracer::network::{Protocol, SocketState};
+use crate::tracer::network::{Protocol, Socket, SocketState};
 use crate::tracer::syscalls::{Syscall, SyscallAction};
 
 /// The size of `struct tcp_info`, of which only the state is filled in.
@@ -18,6 +18,28 @@ const MAX_NAME: i32 = 127;
 const MAX_VALUE_BYTES: usize = 8;
 /// The offset of `l_linger` in that structure.
 const LINGER_SECONDS_OFFSET: usize = 4;
+/// The Boolean options of the socket level, which `accept` passes on.
+const FLAGS: [i32; 5] = [
+    libc::SO_BROADCAST,
+    libc::SO_KEEPALIVE,
+    libc::SO_OOBINLINE,
+    libc::SO_REUSEADDR,
+    libc::SO_REUSEPORT,
+];
+
+/// Gives a new Unix socket the one flag of `socket` that the kernel implements.
+pub(super) fn inherit(world: &mut World, call: &Syscall, socket: &Socket, fd: i32) {
+    if socket.has_option(SOL_SOCKET, libc::SO_OOBINLINE) {
+        call.memory.write(ARGUMENT, &1_i32.to_le_bytes());
+        let [fd, level, name] = [fd, SOL_SOCKET, libc::SO_OOBINLINE].map(|arg| arg as u64);
+        let _ = inject(
+            world,
+            call,
+            libc::SYS_setsockopt,
+            &[fd, level, name, ARGUMENT, 4],
+        );
+    }
+}
 
 pub(super) fn set(world: &mut World, call: &Syscall, mut target: Target) -> NetResult {
     let (level, name) = option_key(call)?;
@@ -70,19 +92,17 @@ pub(super) fn get(world: &mut World, call: &Syscall, mut target: Target) -> NetR
     };
 
     let value = match option_key(call)? {
-        (SOL_SOCKET, libc::SO_ERROR) if let SocketState::Failed(errno) = socket.state => {
-            target.socket.state = SocketState::Failed(0);
-            target.save(world);
-            errno
+        (SOL_SOCKET, libc::SO_ERROR)
+            if socket.protocol != Protocol::Tcp || socket.error.is_some() =>
+        {
+            target.take_error(world, call).unwrap_or(0)
         }
         (SOL_SOCKET, libc::SO_DOMAIN) => socket.family,
         (SOL_SOCKET, libc::SO_TYPE) => kind,
         (SOL_SOCKET, libc::SO_PROTOCOL) => protocol,
         (SOL_SOCKET, libc::SO_ACCEPTCONN) => (socket.state == SocketState::Listening).into(),
         (SOL_SOCKET, libc::SO_PEERCRED) => 0,
-        (SOL_SOCKET, name @ (libc::SO_KEEPALIVE | libc::SO_REUSEADDR | libc::SO_REUSEPORT)) => {
-            socket.has_option(SOL_SOCKET, name).into()
-        }
+        (SOL_SOCKET, name) if FLAGS.contains(&name) => socket.has_option(SOL_SOCKET, name).into(),
         (SOL_SOCKET, _) => return Ok(SyscallAction::PassThrough),
         // The value is a list of options, which is empty.
         (IPPROTO_IP, libc::IP_OPTIONS) => return write_value(call, &[]),

@@ -1,14 +1,15 @@
 //! Handles `bind`, `listen` and `accept`.
 
 use std::collections::VecDeque;
-use std::net::SocketAddr;
+use std::net::{Shutdown, SocketAddr};
 use std::os::fd::AsFd;
 
 use hardware::socket::{End, SocketEvent};
 
+use super::client::plug;
 use super::{
-    AddressOutput, NetResult, Target, create_paired_socket, discard_input, pair_with_tracer,
-    write_address,
+    AddressOutput, NetResult, Target, create_paired_socket, discard_input, options,
+    pair_with_tracer, write_address,
 };
 use crate::model::addresses::{self, Binding};
 use crate::sys::fd::send_nonblocking;
@@ -43,15 +44,15 @@ pub(super) fn bind(world: &mut World, call: &Syscall, mut target: Target) -> Net
     Ok(SyscallAction::Return(0))
 }
 
-/// Checks that `address` is free, and chooses a port if it has none. TCP sockets that do not
-/// listen never conflict, as with `SO_REUSEADDR`.
+/// Checks that `address` is free, and chooses a port if it has none.
 fn claim(world: &mut World, target: &Target, mut address: SocketAddr) -> Result<Binding, i32> {
     world.update_network(Network::remove_closed_listeners);
     world.update_network(Network::collect_datagrams);
 
     let node = target.node;
     let protocol = target.socket.protocol;
-    if address.port() == 0 {
+    let is_ephemeral = address.port() == 0;
+    if is_ephemeral {
         address.set_port(world.network.allocate_port(node, protocol));
     }
 
@@ -61,7 +62,30 @@ fn claim(world: &mut World, target: &Target, mut address: SocketAddr) -> Result<
             return Err(libc::EADDRINUSE);
         }
     }
+    if protocol == Protocol::Tcp && !is_ephemeral && is_held_by_stream(world, target, binding) {
+        return Err(libc::EADDRINUSE);
+    }
     Ok(binding)
+}
+
+/// Returns whether an open TCP socket that does not listen conflicts with `binding`. The tracer
+/// does not see `close`, so it looks at the descriptors of the host.
+fn is_held_by_stream(world: &mut World, target: &Target, binding: Binding) -> bool {
+    let mut rivals = Vec::new();
+    for (inode, other) in world.network.bound_streams(target.node) {
+        if inode != target.owner.inode && other.conflicts_with(binding) {
+            rivals.push(inode);
+        }
+    }
+    if rivals.is_empty() {
+        return false;
+    }
+
+    let open = world.open_sockets_near(target.node);
+    for &closed in rivals.iter().filter(|inode| !open.contains(inode)) {
+        world.network.unbind(closed);
+    }
+    rivals.iter().any(|inode| open.contains(inode))
 }
 
 pub(super) fn listen(world: &mut World, call: &Syscall, mut target: Target) -> NetResult {
@@ -75,15 +99,19 @@ pub(super) fn listen(world: &mut World, call: &Syscall, mut target: Target) -> N
     let binding = claim(world, &target, target.socket.local.unwrap_or(wildcard))?;
     let probe = FdProbe::new(world, call, target.owner.fd);
     let stream = pair_with_tracer(world, call, target.owner.fd, &probe, SocketRole::Listener)?;
+    // A listener is never writable, and a write to it fails.
+    plug(world, call, &probe);
+    let _ = stream.shutdown(Shutdown::Read);
+
+    target.socket.local = Some(binding.address);
+    target.socket.state = SocketState::Listening;
     world.network.add_listener(Listener {
         node: target.node,
         inode: target.owner.inode,
-        binding,
+        binding: target.socket.binding(binding.address),
         stream,
         backlog: VecDeque::new(),
     });
-    target.socket.local = Some(binding.address);
-    target.socket.state = SocketState::Listening;
     target.save(world);
     world.report_socket_event(target.node, SocketEvent::Listening(binding.address));
     Ok(SyscallAction::Return(0))
@@ -121,10 +149,12 @@ pub(super) fn accept(world: &mut World, call: &Syscall, target: &Target) -> NetR
         peer: Some(pending.from),
         state: SocketState::Connected,
         end: Some(end),
+        node: target.node,
         ..target.socket.clone()
     };
 
-    // The socket inherits the timeouts of its listener.
+    // The socket inherits the options and timeouts of its listener.
+    options::inherit(world, call, &socket, owner.fd);
     world.network.on_options_changed(end);
     world.network.save_socket(owner.inode, socket);
     world.update_network(|network| network.attach_server_end(end, (stream, owner)));

@@ -5,6 +5,7 @@
 //! the services of the real host if the sandbox cannot.
 
 use std::collections::BTreeSet;
+use std::mem::offset_of;
 use std::os::unix::fs::MetadataExt;
 
 use super::{
@@ -15,19 +16,23 @@ use crate::model::paths::contents::USER_ID;
 use crate::sys::fd::open_in_root;
 use crate::tracer::World;
 use crate::tracer::syscalls::fd_probe::{FdProbe, fd_target, socket_inode};
-use crate::tracer::syscalls::{Buffer, PathArg, Syscall, SyscallAction, fail_with};
+use crate::tracer::syscalls::paths::copy_header;
+use crate::tracer::syscalls::{Buffer, PathArg, Syscall, SyscallAction, Transfer, fail_with};
 
 /// Size of `struct sockaddr_un`.
 const SOCKADDR_UN_BYTES: usize = 110;
 /// The offset of `sun_path` in that structure, which follows the family.
 const PATH_OFFSET: usize = 2;
+/// The memory in which injected calls return a real address, and its length.
+const NAME: u64 = ARGUMENT + 8;
+const NAME_LENGTH: u64 = ARGUMENT;
 
 pub(super) fn handle(world: &mut World, call: &Syscall, socket_call: SocketCall) -> SyscallAction {
     let node = &world.nodes[world.node_index(call.thread)];
     let checks_names = world.network.has_hosts() || node.forbids_unix_sockets;
 
     let result = match socket_call {
-        SocketCall::Accept => Ok(accept(world, call)),
+        SocketCall::Accept => accept(world, call),
         // Kernels differ in whether a Unix socket accepts this option.
         SocketCall::SetOption if is_option(call, libc::SO_REUSEPORT) => {
             Ok(SyscallAction::Return(0))
@@ -41,7 +46,8 @@ pub(super) fn handle(world: &mut World, call: &Syscall, socket_call: SocketCall)
         SocketCall::Connect
         | SocketCall::Listen
         | SocketCall::GetOption
-        | SocketCall::SetOption => Ok(SyscallAction::PassThrough),
+        | SocketCall::SetOption
+        | SocketCall::Shutdown => Ok(SyscallAction::PassThrough),
     };
     result.unwrap_or_else(fail_with)
 }
@@ -53,16 +59,67 @@ fn is_option(call: &Syscall, wanted: i32) -> bool {
 }
 
 /// Passes `accept` to the kernel once it would not block.
-fn accept(world: &mut World, call: &Syscall) -> SyscallAction {
+fn accept(world: &mut World, call: &Syscall) -> NetResult {
     let probe = FdProbe::new(world, call, call.int_arg(0));
     if probe.poll(world, call, libc::POLLIN) != 0 {
         world.thread_process_mut(call.thread).poll_backoff.reset();
     } else if probe.is_nonblocking(world, call) {
         world.charge_empty_poll(call.thread);
     } else {
-        return probe.block(world, call, libc::POLLIN);
+        return Ok(probe.block(world, call, libc::POLLIN));
     }
-    SyscallAction::PassThrough
+
+    let out = AddressOutput::from_call(call);
+    if out.buffer == 0 {
+        return Ok(SyscallAction::PassThrough);
+    }
+    let args = [call.args[0], NAME, NAME_LENGTH, call.args[3]];
+    let fd = inject_for_name(world, call, &args)?;
+    write_visible_name(world, call, out, read_name(call, NAME_LENGTH)?)?;
+    Ok(SyscallAction::Return(fd))
+}
+
+/// Runs a `recvfrom` or `recvmsg` that would not block, and translates the address of its sender.
+pub(in crate::tracer::syscalls) fn receive_with_sender(
+    world: &mut World,
+    call: &Syscall,
+    transfer: Transfer,
+) -> NetResult {
+    let mut args = call.args;
+    if transfer == Transfer::Addressed {
+        let [.., buffer, length_pointer] = call.args;
+        args[4..].copy_from_slice(&[NAME, NAME_LENGTH]);
+        let count = inject_for_name(world, call, &args)?;
+        let out = AddressOutput {
+            buffer,
+            length_pointer,
+        };
+        write_visible_name(world, call, out, read_name(call, NAME_LENGTH)?)?;
+        return Ok(SyscallAction::Return(count));
+    }
+
+    // The kernel gets a copy of the header, which points to a buffer for the longest name.
+    let header = call.args[1];
+    let name_length = offset_of!(libc::msghdr, msg_namelen) as u64;
+    let name = Buffer {
+        address: NAME,
+        length: SOCKADDR_UN_BYTES as u64,
+    };
+    args[1] = copy_header(call, header, name).ok_or(libc::EFAULT)?;
+    let count = inject(world, call, call.number, &args)?;
+
+    let results = offset_of!(libc::msghdr, msg_controllen);
+    let copy = call
+        .memory
+        .read_vec(args[1], size_of::<libc::msghdr>())
+        .ok_or(libc::EFAULT)?;
+    write_memory(call, header + results as u64, &copy[results..])?;
+    let out = AddressOutput {
+        buffer: call.memory.read_u64(header).ok_or(libc::EFAULT)?,
+        length_pointer: header + name_length,
+    };
+    write_visible_name(world, call, out, read_name(call, args[1] + name_length)?)?;
+    Ok(SyscallAction::Return(count))
 }
 
 /// Runs `bind`, and records that the name belongs to the caller's host.
@@ -129,7 +186,15 @@ fn bind_substitute(
     // If the address ends after the family, the kernel chooses the name.
     let args = [call.args[0], sockaddr.address, PATH_OFFSET as u64];
     inject(world, call, libc::SYS_bind, &args)?;
-    let real = real_address(world, call, libc::SYS_getsockname)?.split_off(PATH_OFFSET);
+    write_memory(call, NAME_LENGTH, &SOCKADDR_UN_BYTES.to_le_bytes())?;
+    inject(
+        world,
+        call,
+        libc::SYS_getsockname,
+        &[call.args[0], NAME, NAME_LENGTH],
+    )?;
+    let address = read_name(call, NAME_LENGTH)?;
+    let real = address.get(PATH_OFFSET..).ok_or(libc::EIO)?.to_vec();
 
     let host = calling_host(world, call);
     world
@@ -143,8 +208,7 @@ fn bind_substitute(
     Ok(real)
 }
 
-/// Records that the caller may notice a substitute name. Neither the address of a sender nor the
-/// destination of `sendmsg` is translated.
+/// Records that the caller may notice a substitute name, as in `/proc/net/unix`.
 fn report_substitute(world: &mut World, call: &Syscall) {
     let node = world.node_index(call.thread);
     world.diagnostics.record_nondeterminism(
@@ -185,9 +249,34 @@ fn autobind_address(world: &mut World, call: &Syscall) -> Buffer {
 
 /// Handles `getsockname` and `getpeername`, and translates the name in the result.
 fn socket_name(world: &mut World, call: &Syscall) -> NetResult {
-    let mut address = real_address(world, call, call.number)?;
+    inject_for_name(world, call, &[call.args[0], NAME, NAME_LENGTH])?;
+    let address = read_name(call, NAME_LENGTH)?;
+    write_visible_name(world, call, AddressOutput::from_call(call), address)
+}
 
-    let name = &address[PATH_OFFSET..];
+/// Runs the call with `args`, which refer to [`NAME`] and [`NAME_LENGTH`].
+fn inject_for_name(world: &mut World, call: &Syscall, args: &[u64]) -> Result<i64, i32> {
+    write_memory(call, NAME_LENGTH, &SOCKADDR_UN_BYTES.to_le_bytes())?;
+    inject(world, call, call.number, args)
+}
+
+/// Returns the `sockaddr_un` that the kernel has written to [`NAME`].
+fn read_name(call: &Syscall, length_pointer: u64) -> Result<Vec<u8>, i32> {
+    // The program can write to this page. The kernel counts a null byte even after a full path.
+    let length = call.memory.read_u32(length_pointer).ok_or(libc::EFAULT)? as usize;
+    call.memory
+        .read_vec(NAME, length.min(SOCKADDR_UN_BYTES + 1))
+        .ok_or(libc::EFAULT)
+}
+
+/// Returns a real address to the caller in the form in which it was bound.
+fn write_visible_name(
+    world: &World,
+    call: &Syscall,
+    out: AddressOutput,
+    mut address: Vec<u8>,
+) -> NetResult {
+    let name = address.get(PATH_OFFSET..).unwrap_or_default();
     let host = calling_host(world, call);
     let visible = match world.network.unix_names().visible_name(host, name) {
         Some(abstract_name) => Some(abstract_name.to_vec()),
@@ -196,23 +285,7 @@ fn socket_name(world: &mut World, call: &Syscall) -> NetResult {
     if let Some(visible) = visible {
         address.splice(PATH_OFFSET.., visible);
     }
-    write_name(call, AddressOutput::from_call(call), &address)
-}
-
-/// Runs `getsockname` or `getpeername` on the caller's socket, and returns the `sockaddr_un`.
-fn real_address(world: &mut World, call: &Syscall, number: i64) -> Result<Vec<u8>, i32> {
-    const LENGTH_POINTER: u64 = ARGUMENT;
-    const BUFFER: u64 = ARGUMENT + 8;
-
-    let fd = call.args[0];
-    write_memory(call, LENGTH_POINTER, &SOCKADDR_UN_BYTES.to_le_bytes())?;
-    inject(world, call, number, &[fd, BUFFER, LENGTH_POINTER])?;
-
-    // The program can write to this page. The kernel counts a null byte even after a full path.
-    let length = call.memory.read_u32(LENGTH_POINTER).ok_or(libc::EFAULT)? as usize;
-    call.memory
-        .read_vec(BUFFER, length.clamp(PATH_OFFSET, SOCKADDR_UN_BYTES + 1))
-        .ok_or(libc::EFAULT)
+    write_name(call, out, &address)
 }
 
 /// Handles `SO_PEERCRED`, by which PostgreSQL and MariaDB authenticate local clients.
@@ -238,16 +311,6 @@ pub(super) fn check_access(
     let host = calling_host(world, call);
     let name = identify(call, address).ok_or(libc::ENOENT)?;
     let names = world.network.unix_names();
-    // Only `sendmsg` gets here with a name that has not been translated.
-    if names.real_name(host, &name).is_some() {
-        let refusal = format!(
-            "called {call_name}() with an abstract name that another node or program holds"
-        );
-        let node = world.node_index(call.thread);
-        world.diagnostics.record_refusal(node, refusal);
-        report_substitute(world, call);
-        return Err(libc::ECONNREFUSED);
-    }
     if names.inodes(host, &name).next().is_some() {
         if names.has_substitutes(host) {
             report_substitute(world, call);

@@ -18,7 +18,7 @@ pub(super) static CLASSES: &[Class] = &[
         names: "arch_prctl brk dup2 epoll_create epoll_create1 eventfd eventfd2 \
             fchdir fchmod fgetxattr flistxattr fremovexattr fsetxattr get_thread_area \
             getrlimit inotify_rm_watch landlock_add_rule \
-            landlock_create_ruleset landlock_restrict_self madvise membarrier memfd_create \
+            landlock_create_ruleset landlock_restrict_self madvise memfd_create \
             modify_ldt mprotect mq_getsetattr mq_unlink mremap munmap personality \
             readahead remap_file_pages restart_syscall rt_sigpending rt_sigprocmask \
             rt_sigreturn sched_get_priority_max sched_get_priority_min set_robust_list \

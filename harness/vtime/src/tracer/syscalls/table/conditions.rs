@@ -51,3 +51,7 @@ pub(super) const IS_NODELAY: Condition =
     All(&[Equals(1, libc::IPPROTO_TCP), Equals(2, libc::TCP_NODELAY)]);
 
 pub(super) const SETSOCKOPT_SHORTCUTS: &[Shortcut] = &[Shortcut::succeed(IS_NODELAY)];
+
+/// The `membarrier` call that a runtime makes once, when it starts.
+pub(super) const REGISTERS_FOR_BARRIERS: Condition =
+    Equals(0, libc::MEMBARRIER_CMD_REGISTER_PRIVATE_EXPEDITED);

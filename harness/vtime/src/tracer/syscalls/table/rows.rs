@@ -64,7 +64,9 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
         .translate(paths::translate_destination)
         .switch_point(),
     // These can pass descriptors, which count against a quota of the user.
-    Row::send(libc::SYS_sendmsg, Transfer::Message).switch_point(),
+    Row::send(libc::SYS_sendmsg, Transfer::Message)
+        .translate(paths::translate_message)
+        .switch_point(),
     Row::send(libc::SYS_sendmmsg, Transfer::Batch).switch_point(),
     Row::send(libc::SYS_sendfile, Transfer::File)
         .only_if(OnNetwork)
@@ -77,6 +79,7 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
     Row::trap(legacy::SYS_time, clocks::time),
     Row::trap(libc::SYS_times, clocks::times),
     Row::trap(libc::SYS_getrusage, clocks::getrusage),
+    Row::trap(libc::SYS_membarrier, clocks::membarrier).only_if(REGISTERS_FOR_BARRIERS),
     // Signals.
     Row::trap(libc::SYS_rt_sigaction, signals::sigaction).only_if(SETS_ACTION),
     Row::trap(libc::SYS_kill, signals::kill),
@@ -185,6 +188,7 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
     Row::socket(libc::SYS_connect, SocketCall::Connect)
         .translate(paths::translate_address)
         .waits(Wait::Connected),
+    Row::socket(libc::SYS_shutdown, SocketCall::Shutdown),
     Row::socket(libc::SYS_getsockname, SocketCall::GetName),
     Row::socket(libc::SYS_getpeername, SocketCall::GetPeerName),
     Row::socket(libc::SYS_getsockopt, SocketCall::GetOption),
@@ -360,7 +364,6 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
     // switch points, because a log statement may also make them.
     Row::allow(libc::SYS_lseek).switch_point(),
     Row::allow(libc::SYS_close).switch_point(),
-    Row::allow(libc::SYS_shutdown).switch_point(),
     Row::trap(libc::SYS_epoll_ctl, requests::epoll_ctl).only_if(EPOLL_CTL_MATTERS),
     Row::allow(libc::SYS_socketpair).switch_point(),
     Row::allow(libc::SYS_dup).switch_point(),

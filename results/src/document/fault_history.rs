@@ -1,0 +1,58 @@
+//! The faults that came before a failure.
+
+use checker::formatting::format_list;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The faults before the first anomaly, and what reruns have shown about them.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct FaultHistory {
+    /// The faults in order of time. Of very many, only the last ones are listed, and those that
+    /// changed stored data.
+    pub listed: Vec<PastFault>,
+    /// The number of all faults.
+    pub total: usize,
+    /// The kinds of fault without which a rerun did not have this failure.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub needed: Vec<String>,
+    /// The kinds of fault without which a rerun still had it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub not_needed: Vec<String>,
+}
+
+/// One fault of a run.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct PastFault {
+    /// Its start, in nanoseconds since the start of the run.
+    pub time: u64,
+    /// Its end, unless it was still active at the failure.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub end: Option<u64>,
+    /// Its kind, such as `power`.
+    pub kind: String,
+    /// Its kind, nodes and parameters.
+    pub text: String,
+    /// Whether it has changed the files of a node.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub changes_data: bool,
+    /// Those changes, as far as they are known.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub effects: Vec<String>,
+}
+
+impl FaultHistory {
+    /// States what reruns have shown, if there were any.
+    #[must_use]
+    pub fn describe_reruns(&self) -> String {
+        let mut sentences = Vec::new();
+        if !self.needed.is_empty() {
+            let kinds = format_list(&self.needed);
+            sentences.push(format!("Reruns have shown that the failure needs {kinds}."));
+        }
+        if !self.not_needed.is_empty() {
+            let kinds = format_list(&self.not_needed);
+            sentences.push(format!("It also occurs without {kinds}."));
+        }
+        sentences.join(" ")
+    }
+}
