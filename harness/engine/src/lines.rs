@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use checker::history::EndReason;
 use protocol::{BodyHeader, Envelope, EnvelopeError, RawValue, Service};
 use serde_json::{Number, Value};
 use workloads::event::{DropReason, Excerpt, FormatMistake, MessageEventKind, Problem, Symptom};
@@ -222,7 +223,7 @@ impl Engine<'_> {
             .report_problem(from, problem, symptom, ProblemDetails::NONE);
     }
 
-    /// Reports a line of more than `limit_bytes`, which was dropped.
+    /// Reports a line of more than `limit_bytes`, and ends the run, because that line may not.
     pub(super) fn on_line_too_long(&mut self, from: usize, prefix: &[u8], limit_bytes: usize) {
         let symptom = Symptom::LineTooLong {
             prefix: Excerpt::new(&prefix[..prefix.len().min(Excerpt::MAX_BYTES)]),
@@ -230,6 +231,7 @@ impl Engine<'_> {
         };
         self.cx
             .report_problem(from, Problem::LineTooLong, symptom, ProblemDetails::NONE);
+        self.cx.cut_short(EndReason::Violation);
     }
 
     /// Reports an unterminated last line of a node that exited.

@@ -26,6 +26,7 @@ use serde_json::json;
 use workloads::campaign::{CampaignScheduler, PlannedRun};
 
 use crate::error::FatalError;
+use crate::os::Deadline;
 use crate::program::Program;
 use crate::program::fingerprint::installed::InstalledFiles;
 use crate::run::report::missing_pages;
@@ -61,6 +62,9 @@ pub(crate) fn run(
 
     let manifest = &request.manifest;
     let campaign = &request.plan.campaign;
+    let end = campaign
+        .time_limit_minutes
+        .map(|minutes| Deadline::after(Duration::from_secs_f64(minutes * 60.0)));
     let out = paths.out.or_else(|| directory::find_unfinished(manifest));
     let path = result_dir(out, &format!("campaign-{}", manifest.name), campaign.seed)?;
     let dir = CampaignDir(&path);
@@ -71,9 +75,6 @@ pub(crate) fn run(
     let previous = directory::choose_previous(dir, &records.manifest, paths.compare.as_deref())?;
     dir.write(&records)?;
 
-    let time_limit = campaign
-        .time_limit_minutes
-        .map(|minutes| Duration::from_secs_f64(minutes * 60.0));
     if !request.plan.clock.is_virtual() {
         executor
             .reporter
@@ -91,7 +92,7 @@ pub(crate) fn run(
     let schedule = build_schedule(&request.plan, &retests, &records);
 
     let mut progress = executor.reporter.progress("runs");
-    progress.set_total(schedule.remaining(), time_limit);
+    progress.set_total(schedule.remaining(), end.map(Deadline::remaining));
     let mut batch = RunBatch {
         request: &request,
         dir,
@@ -104,7 +105,7 @@ pub(crate) fn run(
         schedule,
         retests,
         progress,
-        time_limit,
+        end,
         installed,
         inputs,
         are_inputs_saved: true,
@@ -236,7 +237,8 @@ struct RunBatch<'a> {
     schedule: CampaignScheduler,
     retests: Retests,
     progress: Box<dyn ProgressLine>,
-    time_limit: Option<Duration>,
+    /// The end of the time budget.
+    end: Option<Deadline>,
     has_found_failure: bool,
     known_failures: Vec<KnownFailures>,
     installed: InstalledFiles,
@@ -260,7 +262,7 @@ impl Batch for RunBatch<'_> {
     fn next_task(&mut self, _: bool) -> Result<Option<(StartedRun, RunTask)>, FatalError> {
         let plan = &self.request.plan;
         let elapsed = self.progress.elapsed();
-        let is_past_deadline = self.time_limit.is_some_and(|limit| elapsed >= limit)
+        let is_past_deadline = self.end.is_some_and(Deadline::has_passed)
             || (self.request.fail_fast && self.has_found_failure);
         let Some((cell, number)) = self.schedule.start_next(is_past_deadline) else {
             return Ok(None);
@@ -269,6 +271,7 @@ impl Batch for RunBatch<'_> {
         let retest = self.retests.remove(&(cell, number));
         let run = retest.unwrap_or_else(|| plan.campaign.plan_run(cell, number));
         let mut task = RunTask::new(self.request, cell, number, run);
+        task.end = self.end;
         task.known_failures.clone_from(&self.known_failures[cell]);
         let tag = StartedRun {
             planned: task.record.clone(),

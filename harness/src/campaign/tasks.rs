@@ -25,6 +25,7 @@ use workloads::{RunOptions, resolve_scenario};
 
 use super::CampaignRequest;
 use crate::error::FatalError;
+use crate::os::Deadline;
 use crate::program::Program;
 use crate::rerun::SearchLimits;
 use crate::rerun::diagnosis::{Questions, diagnose};
@@ -51,6 +52,8 @@ pub(crate) struct RunTask {
     /// The record of the run, without its outcome.
     pub(super) record: RunRecord,
     pub(super) known_failures: KnownFailures,
+    /// The time after which no rerun starts.
+    pub(super) end: Option<Deadline>,
     program: Program,
     options: RunOptions,
     seed: Seed,
@@ -92,7 +95,7 @@ impl Task for RunTask {
         let mut record = self.to_record(&run);
         // Without a sandbox, a program can keep files from one run to the next.
         let may_differ = !run.replayable || executor.settings.layers.is_none();
-        if is_unexpected && may_differ {
+        if is_unexpected && may_differ && !self.end.is_some_and(Deadline::has_passed) {
             let rerun_dir = dir.with_extension("again");
             let rerun = self.run_or_reuse(&rerun_dir, executor)?;
             record.flaky = rerun.verdict != Verdict::Invalid && !rerun.has_machine_failed();
@@ -103,6 +106,7 @@ impl Task for RunTask {
             let questions = Questions {
                 needs_faults: self.record.injection.is_none(),
                 is_only_late: self.has_own_recovery,
+                end: self.end,
             };
             let request = self.to_request(RunLocation::Exact(dir.clone()));
             record.diagnosis = Some(diagnose(
@@ -137,10 +141,16 @@ impl Task for RunTask {
         if self.shrinks
             && is_unexpected
             && !record.flaky
+            && !self.end.is_some_and(Deadline::has_passed)
             && let Ok(recorded) = RecordedRun::open(&dir)
         {
             // A run that cannot be shrunk, such as one in real time, is kept unchanged.
-            let _ = shrink(&recorded, &self.program, None, SHRINK_LIMITS, executor);
+            let remaining = self.end.map_or(Duration::MAX, Deadline::remaining);
+            let limits = SearchLimits {
+                timeout: SHRINK_LIMITS.timeout.min(remaining),
+                ..SHRINK_LIMITS
+            };
+            let _ = shrink(&recorded, &self.program, None, limits, executor);
         }
         Ok(record)
     }
@@ -171,6 +181,7 @@ impl RunTask {
         Self {
             record,
             known_failures: KnownFailures::default(),
+            end: None,
             program: request.programs[cell].clone(),
             options: run.options,
             seed: run.seed,

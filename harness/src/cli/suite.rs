@@ -311,6 +311,7 @@ impl GradeTarget {
             verify: self.verify,
             build: self.build.limit_only(),
             deadline: self.deadline,
+            jobs: 1,
         })
     }
 

@@ -55,6 +55,7 @@ impl Grader<'_> {
     }
 
     async fn run_controls(&mut self, item: &Item) -> Result<(), PrepareError> {
+        self.pause_runs_ahead().await;
         if !self.has_started {
             for runtime in self.runtimes_of(item) {
                 self.check_once(runtime).await?;

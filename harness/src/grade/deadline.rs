@@ -1,33 +1,11 @@
 //! Shares the time until `--deadline` among the builds and the items of a grade.
 
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-
+use crate::os::Deadline;
 use crate::prepare::{PrepareError, PrepareErrorKind};
 
-/// The real time at which grading must end. It holds for all workers of a command.
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-pub struct Deadline {
-    end: SystemTime,
-    length: Duration,
-}
-
-#[expect(clippy::disallowed_methods, reason = "this limit is in real time")]
 impl Deadline {
-    pub(crate) fn after(length: Duration) -> Self {
-        Self {
-            end: SystemTime::now() + length,
-            length,
-        }
-    }
-
-    pub(super) fn remaining(self) -> Duration {
-        self.end
-            .duration_since(SystemTime::now())
-            .unwrap_or_default()
-    }
-
     /// Returns the deadline of a step that starts now, and that `later_steps` follow.
     pub(super) fn turn(self, later_steps: usize) -> Self {
         Self::after(share(self.length, self.remaining(), later_steps))

@@ -6,9 +6,10 @@ use sandbox::lookup;
 use workloads::suite::{Item, Suite};
 
 use super::GradeRequest;
-use super::deadline::{Deadline, within};
+use super::deadline::within;
 use super::finder::Finder;
 use super::probe::Prober;
+use crate::os::Deadline;
 use crate::prepare::{
     BuildOptions, PROJECT_FILE, PrepareError, PrepareErrorKind, Upload, Workspace, is_project,
     prepare_program,

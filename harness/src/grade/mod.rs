@@ -8,11 +8,13 @@
 //! help of `finder` and `probe`. `layout` knows which files a submission must have. `deadline`
 //! shares the real time among builds and items.
 //!
+//! - `ahead`: executes the runs of later items on other cores.
 //! - `worker`: grades each submission in a confined worker.
 //! - `regrade`: replaces an earlier grade, or some of its items.
 //! - `class`: grades a directory of submissions.
 //! - [`mutation`]: mutation testing of suites.
 
+mod ahead;
 pub(crate) mod class;
 mod control;
 mod deadline;
@@ -44,13 +46,15 @@ use workloads::random::Seed;
 use workloads::suite::transcript::Case;
 use workloads::suite::{Item, ItemKind, Suite};
 
+pub use crate::os::Deadline;
 use crate::prepare::{BuildOptions, PrepareError, Runtime, TestControl, prepare_program};
 use crate::program::{Program, Settings, program_argv};
 use crate::run::RunRequest;
 use crate::run::transcript::{Termination, run_transcript};
 use crate::supervisor::ClockMode;
 use crate::supervisor::cancellation::Cancellation;
-pub use deadline::Deadline;
+pub(crate) use ahead::ItemRuns;
+use ahead::RunsAhead;
 use deadline::within;
 pub(crate) use finder::Finder;
 pub use item_programs::ItemProgram;
@@ -92,6 +96,8 @@ pub struct GradeRequest {
     pub build: BuildOptions,
     /// The time at which grading must end.
     pub deadline: Option<Deadline>,
+    /// The number of runs at a time.
+    pub jobs: usize,
 }
 
 impl GradeRequest {
@@ -173,6 +179,7 @@ pub async fn grade(
     let failed_start = with_bounded_texts(grader.check_start().await);
     if failed_start.is_none() && !grader.interrupted {
         grader.grade_items().await;
+        grader.end_runs_ahead().await;
     }
 
     let mut items = Vec::new();
@@ -250,6 +257,9 @@ struct Grader<'a> {
     looping_programs: Vec<Program>,
     /// The runs so far, which a later item may reuse.
     finished_runs: Vec<(RunRequest, VerdictDocument)>,
+    ahead: Option<RunsAhead>,
+    /// The time of the current item's runs in other workers, minus the time spent waiting for them.
+    time_ahead_s: f64,
     /// The timing of the program, once it has been measured.
     timing: Option<Timing>,
     /// The end of the time for the current item.
@@ -276,6 +286,8 @@ impl<'a> Grader<'a> {
             test_control: TestControl::default(),
             looping_programs: Vec::new(),
             finished_runs: Vec::new(),
+            ahead: None,
+            time_ahead_s: 0.0,
             timing: None,
             turn: None,
             results: request.suite.items.iter().map(|_| None).collect(),
@@ -319,6 +331,7 @@ impl<'a> Grader<'a> {
             return request.result_without_program(item);
         };
 
+        self.pause_runs_ahead().await;
         self.stop.limits.has_looped = self.looping_programs.contains(&program);
         let result = run_transcript(
             case,
@@ -392,6 +405,8 @@ impl<'a> Grader<'a> {
         };
         request.dir = self.request.dir.join(&item.id);
         request.deadline = self.turn;
+        request.jobs = self.request.jobs;
+        self.pause_runs_ahead().await;
 
         if item.program.is_some()
             && let Some(given) = request.program

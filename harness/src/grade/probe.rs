@@ -8,7 +8,8 @@ use workloads::options::Concurrency;
 use workloads::random::Seed;
 use workloads::{Event, RunOptions, Workload};
 
-use super::deadline::{Deadline, within};
+use super::deadline::within;
+use crate::os::Deadline;
 use crate::prepare::{PrepareError, PrepareErrorKind};
 use crate::program::diagnose::Lack;
 use crate::program::sandbox_policy::ScratchDir;

@@ -6,6 +6,7 @@ use std::time::Instant;
 use checker::report::{AnomalyKind, Verdict};
 use results::document::{ItemResult, UncaughtError, VerdictDocument};
 use workloads::campaign::Timing;
+use workloads::random::Seed;
 use workloads::suite::{Item, RunItem, built_in};
 use workloads::{RunOptions, resolve_scenario};
 
@@ -38,42 +39,24 @@ impl Grader<'_> {
     pub(super) async fn grade_runs(&mut self, item: &Item, run_item: &RunItem) -> ItemResult {
         #[expect(clippy::disallowed_methods, reason = "wall time is reported")]
         let start_time = Instant::now();
-        let seeds = run_item.seeds.expand(self.request.seed);
-        let Some(program) = self.request.program_for(item) else {
-            return self.request.result_without_program(item);
+        let program = match self.runnable_program(item) {
+            Ok(program) => program,
+            Err(result) => return *result,
         };
-        if let Some(dir) = &program.cluster_dir
-            && let Err(error) = layout::check_files(item, dir, program.has_bin())
-        {
-            return points::unprepared_result(item, &error);
-        }
-
         let timing = match self.measure_timing(&program, run_item).await {
             Ok(timing) => timing,
             Err(error) => return points::suspected_machine_failure(item, error.to_string()),
         };
 
-        let stops_early = is_all_or_nothing(run_item);
-        let mut options = timing.apply(&run_item.options, |_| false);
-        options.stop_on_violation |= stops_early;
+        self.plan_ahead(item, timing).await;
 
-        let dir = self.request.dir.join(&item.id);
+        let requests = self.run_requests(item, run_item, &program, timing);
+        let seed_count = requests.len();
+        let stops_early = is_all_or_nothing(run_item);
         let mut runs = Vec::new();
         let mut fallback = Fallback::default();
-        for seed in &seeds {
-            let run_dir = match seeds.len() {
-                1 => dir.clone(),
-                _ => dir.join(seed.to_string()),
-            };
-            let request = RunRequest {
-                program: program.clone(),
-                seed: *seed,
-                options: options.clone(),
-                location: RunLocation::Exact(run_dir),
-                verify: self.request.verify,
-                harmless_refusals: Vec::new(),
-                clock: self.request.clock,
-            };
+        self.time_ahead_s = 0.0;
+        for request in requests {
             let result = self.run_until_tested(request, &mut fallback).await;
             // A submission can put a link or a file in the way of the scenario's own files.
             if let Err(error @ RunError::Install(InstallError::Copy { source, .. })) = &result
@@ -97,8 +80,8 @@ impl Grader<'_> {
             }
         }
 
-        let mut result = points::score_runs(item, run_item.expect, runs, seeds.len());
-        result.time_s = start_time.elapsed().as_secs_f64();
+        let mut result = points::score_runs(item, run_item.expect, runs, seed_count);
+        result.time_s = start_time.elapsed().as_secs_f64() + self.time_ahead_s;
         if let Some(note) = fallback.failure.as_ref().or(fallback.note.as_ref())
             && result.verdict == Verdict::Valid
         {
@@ -108,6 +91,47 @@ impl Grader<'_> {
 
         let uncaught = find_uncaught(&result);
         result.with_uncaught(uncaught)
+    }
+
+    /// Returns the program of an item, or its result if it cannot run.
+    pub(super) fn runnable_program(&self, item: &Item) -> Result<Program, Box<ItemResult>> {
+        let Some(program) = self.request.program_for(item) else {
+            return Err(self.request.result_without_program(item).into());
+        };
+        if let Some(dir) = &program.cluster_dir
+            && let Err(error) = layout::check_files(item, dir, program.has_bin())
+        {
+            return Err(points::unprepared_result(item, &error).into());
+        }
+        Ok(program)
+    }
+
+    /// Returns a request for each seed of an item.
+    pub(super) fn run_requests(
+        &self,
+        item: &Item,
+        run_item: &RunItem,
+        program: &Program,
+        timing: Timing,
+    ) -> Vec<RunRequest> {
+        let mut options = timing.apply(&run_item.options, |_| false);
+        options.stop_on_violation |= is_all_or_nothing(run_item);
+
+        let dir = self.request.dir.join(&item.id);
+        let seeds = run_item.seeds.expand(self.request.seed);
+        let to_request = |seed: &Seed| RunRequest {
+            program: program.clone(),
+            seed: *seed,
+            options: options.clone(),
+            location: RunLocation::Exact(match seeds.len() {
+                1 => dir.clone(),
+                _ => dir.join(seed.to_string()),
+            }),
+            verify: self.request.verify,
+            harmless_refusals: Vec::new(),
+            clock: self.request.clock,
+        };
+        seeds.iter().map(to_request).collect()
     }
 
     /// Returns the timing of the program. It is measured once, if the suite asks for that.
@@ -198,24 +222,32 @@ impl Grader<'_> {
             }
         }
 
-        let observer = &mut *self.observer;
-        self.stop.limits.has_looped = self.looping_programs.contains(&request.program);
-        let result = run(
-            &request,
-            &mut |event| observer.on_event(event),
-            self.stop,
-            self.settings,
-        )
-        .await;
-        self.stop.limits.has_looped = false;
-
-        let document = result?;
+        #[expect(clippy::disallowed_methods, reason = "wall time is reported")]
+        let start_time = Instant::now();
+        let ahead = self.take_run_ahead(&request).await;
+        self.time_ahead_s -= start_time.elapsed().as_secs_f64();
+        let document = match ahead {
+            Some(document) => {
+                self.time_ahead_s += document.stats.wall_s;
+                document
+            }
+            None => self.run_here(&request).await?,
+        };
         self.interrupted = document.is_interrupted();
         if has_infinite_loop(&document) {
             self.looping_programs.push(request.program.clone());
         }
         self.finished_runs.push((request, document.clone()));
         Ok(document)
+    }
+
+    async fn run_here(&mut self, request: &RunRequest) -> Result<VerdictDocument, RunError> {
+        let observer = &mut *self.observer;
+        self.stop.limits.has_looped = self.looping_programs.contains(&request.program);
+        let mut on_event = |event: &_| observer.on_event(event);
+        let result = run(request, &mut on_event, self.stop, self.settings).await;
+        self.stop.limits.has_looped = false;
+        result
     }
 }
 

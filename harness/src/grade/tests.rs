@@ -219,6 +219,7 @@ fn grade_small_suite(stopped: bool) -> (GradeDocument, RecordingObserver) {
         seed: Seed(1),
         dir: dir.path().join("grade"),
         replay: "again".to_owned(),
+        jobs: 1,
         verify: false,
         deadline: None,
     };

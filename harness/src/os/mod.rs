@@ -10,6 +10,7 @@
 
 mod child;
 pub(crate) mod deadline;
+mod real_deadline;
 pub(crate) mod terminal;
 
 use std::os::unix::process::CommandExt;
@@ -21,6 +22,8 @@ use std::{fs, io};
 
 use nix::sys::signal::{SigHandler, Signal, killpg};
 use nix::unistd::Pid;
+
+pub use real_deadline::Deadline;
 pub(crate) use sandbox::lookup::dir_entries;
 
 cfg_if::cfg_if! {

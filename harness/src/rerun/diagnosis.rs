@@ -13,6 +13,7 @@ use workloads::fault::Fault;
 use super::Rerun;
 use super::shrink::{Miss, RunTrace, ShrinkStep, Shrinker, Target};
 use crate::error::FatalError;
+use crate::os::Deadline;
 use crate::program::sandbox_policy::ScratchDir;
 use crate::run::RunRequest;
 use crate::workers::{Executor, Task};
@@ -27,6 +28,8 @@ pub(crate) struct Questions {
     pub(crate) needs_faults: bool,
     /// Whether the programs recover after the user's deadline.
     pub(crate) is_only_late: bool,
+    /// The time after which the remaining questions stay open.
+    pub(crate) end: Option<Deadline>,
 }
 
 /// Diagnoses `run`, which has failed with `faults`, and adds the result to its evidence.
@@ -44,8 +47,10 @@ pub(crate) fn diagnose(
         executor.check_signal().map(|()| trial)
     };
 
+    let has_time = || !questions.end.is_some_and(Deadline::has_passed);
+
     let mut recovers_after_s = None;
-    if questions.is_only_late && may_be_late(run) {
+    if questions.is_only_late && has_time() && may_be_late(run) {
         let mut patient = plan.clone();
         patient.options.recovery += LONG_DEADLINE_S;
         let trial = execute(patient)?;
@@ -58,7 +63,9 @@ pub(crate) fn diagnose(
     let mut start = plan.clone();
     // The failed round alone has few kinds of fault, and is cheap to run again.
     let last_index = run.stats.rounds.and_then(|count| count.checked_sub(1));
-    if let Some(round) = last_index.and_then(|index| plan.round(index)) {
+    if let Some(round) = last_index.and_then(|index| plan.round(index))
+        && has_time()
+    {
         let alone = plan.with_rounds(&[round]);
         if target.find_in(&execute(alone.clone())?.checks).is_ok() {
             start = alone;
@@ -73,7 +80,7 @@ pub(crate) fn diagnose(
         if candidate.options.nemesis.is_empty() && !questions.needs_faults {
             return Some(Err(Miss::Passed));
         }
-        if state.run_count() >= MAX_RUNS {
+        if state.run_count() >= MAX_RUNS || !has_time() {
             return None;
         }
 

@@ -121,10 +121,13 @@ pub(crate) async fn profile(
 
     let mut probes = Probes::default();
     let mut has_named_leader = false;
-    let mut on_event = |event: &Event| {
-        if let Event::Node(node) = event {
-            has_named_leader |= matches!(node.kind, NodeEventKind::Leader);
+    let mut first_success_ns = None;
+    let mut on_event = |event: &Event| match event {
+        Event::Node(node) => has_named_leader |= matches!(node.kind, NodeEventKind::Leader),
+        Event::Complete(op) if op.is_ok() => {
+            first_success_ns.get_or_insert(event.time_ns());
         }
+        _ => {}
     };
     let planned = PlannedRun {
         plan: &plan,
@@ -153,12 +156,15 @@ pub(crate) async fn profile(
             work_ns as f64 / 1e9
         },
         fast_work_s: None,
+        warm_up_s: first_success_ns
+            .map_or(0.0, |time_ns| time_ns.saturating_sub(start_ns) as f64 / 1e9),
         packets: milestones.packets.try_into().unwrap_or(u32::MAX),
         writes_files: has_data(&node_dir),
         event_counts: milestones.event_counts,
         timeouts_s: probes.timeouts_s,
         time_slices_per_s: probes.time_slices as f64 / duration_s,
         has_named_leader,
+        clock_loop: probes.clock_loop,
         refusals: probes.refusals,
     };
     Ok((verdict, profile))

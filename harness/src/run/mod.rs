@@ -82,7 +82,7 @@ pub(crate) use reuse::reuse_run;
 pub(crate) use verify::{CRASH_POINTS_CHECK_NAME, is_independent_of_events, with_check};
 
 /// The parameters of a run.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RunRequest {
     /// The program that every node runs, or the programs of a scenario.
     pub program: Program,
@@ -101,6 +101,13 @@ pub struct RunRequest {
 }
 
 impl RunRequest {
+    /// Returns whether both runs have the same events, if they are exact.
+    pub(crate) fn has_same_events(&self, other: &Self) -> bool {
+        self.seed == other.seed
+            && self.program == other.program
+            && self.options.has_same_events(&other.options)
+    }
+
     /// Generates the plan of the run.
     pub(crate) fn to_plan(&self) -> Result<Plan, RunError> {
         resolve_workload(&self.options)?
@@ -118,7 +125,7 @@ impl RunRequest {
 }
 
 /// The location at which a run directory is created.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RunLocation {
     /// A new directory `<root>/<workload>/<time>-<seed>` under this root.
     UnderRoot(PathBuf),
@@ -341,7 +348,7 @@ async fn execute(
     let milestones = outcome.milestones.clone();
     let result = document::FinishedRun {
         circumstances: ended.circumstances(cause),
-        hints: ended.hints(),
+        hints: Vec::from_iter(probes.clock_loop.iter().cloned().chain(ended.hints())),
         nodes: spec.redact_reports(nodes),
         outcome,
         recording: recorder.finish(),

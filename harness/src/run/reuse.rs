@@ -23,11 +23,7 @@ pub(crate) fn reuse_run(
     let RunLocation::Exact(dir) = &request.location else {
         return None;
     };
-    let has_same_events = earlier.replayable
-        && earlier_request.seed == request.seed
-        && earlier_request.program == request.program
-        && earlier_request.options.has_same_events(&request.options);
-    if !has_same_events {
+    if !earlier.replayable || !earlier_request.has_same_events(request) {
         return None;
     }
 

@@ -80,6 +80,8 @@ impl RunLimits {
 #[derive(Debug)]
 pub struct Cancellation {
     requests: mpsc::Receiver<Arc<str>>,
+    /// A request that [`Self::interrupted`] has received.
+    kept_request: Option<Arc<str>>,
     /// The limits that apply to each run.
     pub limits: RunLimits,
     /// Deadline of the current run.
@@ -106,6 +108,7 @@ impl Cancellation {
     pub fn new(requests: mpsc::Receiver<Arc<str>>, limits: RunLimits) -> Self {
         Self {
             requests,
+            kept_request: None,
             limits,
             deadline: None,
             cutoff: None,
@@ -128,13 +131,30 @@ impl Cancellation {
     /// Returns the reason for a stop request that has already been made, if there is one.
     pub(crate) async fn take_request(&mut self) -> Option<StopReason> {
         deliver_signals().await;
-        let reason = self.requests.try_recv().ok()?;
+        let reason = self
+            .kept_request
+            .take()
+            .or_else(|| self.requests.try_recv().ok())?;
         Some(StopReason::Interrupt(reason.to_string()))
+    }
+
+    /// Waits for a stop request, and keeps it for the next run.
+    pub(crate) async fn interrupted(&mut self) {
+        if self.kept_request.is_none() {
+            self.kept_request = self.requests.recv().await;
+        }
+        if self.kept_request.is_none() {
+            std::future::pending().await
+        }
     }
 
     /// Waits until the run must stop, and returns the reason. Never completes if there is no
     /// deadline and no request arrives.
     pub async fn cancelled(&mut self) -> StopReason {
+        if let Some(reason) = self.kept_request.take() {
+            return StopReason::Interrupt(reason.to_string());
+        }
+
         let timeout = async {
             let Some(deadline) = self.deadline else {
                 return std::future::pending().await;

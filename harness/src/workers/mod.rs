@@ -7,6 +7,7 @@
 //! virtual clock and ties its process to one CPU, and a program that crashes its harness then
 //! affects only one task. A worker has an executor of its own, which runs the task in process.
 
+mod background;
 mod cgroup;
 mod confinement;
 mod headroom;
@@ -18,6 +19,7 @@ mod run_status;
 mod running_tasks;
 mod worker;
 
+use std::collections::VecDeque;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -32,6 +34,7 @@ use crate::error::FatalError;
 use crate::program::Settings;
 use crate::program::sandbox_policy::{Trust, WorkerAccess};
 use crate::supervisor::cancellation::{Cancellation, RunLimits, deliver_signals};
+pub(crate) use background::Background;
 pub(crate) use confinement::WorkerLimit;
 use interrupt::InterruptListener;
 pub(crate) use limit_flags::LimitFlags;
@@ -214,7 +217,8 @@ impl Executor {
                 let Some((tag, task)) = batch.next_task(is_idle)? else {
                     break;
                 };
-                if task.confinement().is_none() && !has_waited {
+                let is_confined = task.confinement().is_some() || self.settings.worker.is_some();
+                if !is_confined && !has_waited {
                     worker::wait_for_earlier_workers(dir)?;
                     has_waited = true;
                 }
@@ -280,10 +284,7 @@ impl Executor {
         dir: &Path,
         tasks: Vec<T>,
     ) -> Result<Option<Vec<TaskResult<T>>>, FatalError> {
-        let mut batch = TaskList {
-            results: tasks.iter().map(|_| None).collect(),
-            waiting: tasks.into_iter().enumerate(),
-        };
+        let mut batch = TaskList::new(tasks);
         self.run_batch(dir, &mut batch)?;
 
         if self.signal_exit().is_some() {
@@ -295,9 +296,18 @@ impl Executor {
 
 /// A batch whose tasks are known in advance.
 struct TaskList<T: Task> {
-    waiting: std::iter::Enumerate<std::vec::IntoIter<T>>,
+    waiting: VecDeque<(usize, T)>,
     /// The result of each task, once it has finished.
     results: Vec<Option<TaskResult<T>>>,
+}
+
+impl<T: Task> TaskList<T> {
+    fn new(tasks: Vec<T>) -> Self {
+        Self {
+            results: tasks.iter().map(|_| None).collect(),
+            waiting: tasks.into_iter().enumerate().collect(),
+        }
+    }
 }
 
 impl<T: Task> Batch for TaskList<T> {
@@ -305,7 +315,7 @@ impl<T: Task> Batch for TaskList<T> {
     type Tag = usize;
 
     fn next_task(&mut self, _: bool) -> Result<Option<(usize, T)>, FatalError> {
-        Ok(self.waiting.next())
+        Ok(self.waiting.pop_front())
     }
 
     fn on_finish(&mut self, index: usize, result: TaskResult<T>) -> Result<(), FatalError> {

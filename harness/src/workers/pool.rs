@@ -19,6 +19,7 @@ use tracing::level_filters::LevelFilter;
 use super::Task;
 use super::confinement::{Confinement, POLL_INTERVAL, WorkerLimit};
 use super::worker::Job;
+use crate::os::{Deadline, deadline};
 use crate::supervisor::ProcessTable;
 
 /// The reason why a job has no result.
@@ -65,6 +66,8 @@ struct Worker {
     /// The leader of its process group, unless it could not be started.
     pid: Option<Pid>,
     confinement: Option<Confinement>,
+    /// The end of the current step, unless it is confined.
+    step_end: Option<Deadline>,
 }
 
 /// The running workers of a batch.
@@ -181,6 +184,7 @@ impl WorkerPool {
                         let worker = self.workers.get_mut(&id)?;
                         if let Some(limit) = on_line(id, &line) {
                             worker.start_step(limit);
+                            self.announce_steps();
                         }
                     }
                     PoolEvent::Exit(id, error) => {
@@ -192,6 +196,14 @@ impl WorkerPool {
             }
         }
         None
+    }
+
+    /// Tells the parent of this process, if it has one, how long its own workers may still take.
+    pub(super) fn announce_steps(&self) {
+        let ends = self.workers.values().filter_map(|worker| worker.step_end);
+        if let Some(limit) = ends.map(Deadline::remaining).max() {
+            deadline::start_step(limit);
+        }
     }
 
     fn enforce_limits(&mut self) {
@@ -222,10 +234,11 @@ impl WorkerPool {
 }
 
 impl Worker {
-    /// Sets the deadline for a step that starts now, if the worker is confined.
+    /// Sets the deadline for a step that starts now.
     fn start_step(&mut self, limit: Duration) {
-        if let Some(confinement) = &mut self.confinement {
-            confinement.start_step(limit);
+        match &mut self.confinement {
+            Some(confinement) => confinement.start_step(limit),
+            None => self.step_end = Some(Deadline::after(limit)),
         }
     }
 

@@ -76,16 +76,20 @@ pub(crate) fn serve_task<T: Task>(
 ) -> Result<(), FatalError> {
     let job: Job<T> = serde_json::from_slice(io::read_to_string(io::stdin())?.as_bytes())?;
     let mut settings = job.settings;
-    let is_confined = settings.worker.is_some();
-    // The kernel kills a confined worker together with its parent.
-    let _lock = if is_confined {
+    // The workers of a confined worker share its confinement, and its limits.
+    if settings.worker.is_some() {
         deadline::set_listener(|limit| {
             let _ = WorkerMessage::<T>::Step(limit).send();
         });
-        None
-    } else {
-        Some(follow_parent(parent_pid, dir)?)
-    };
+    }
+    // The kernel kills a confined worker together with its parent.
+    let is_confined = job.task.confinement().is_some();
+    // The command of a confined worker holds the lock on its directory.
+    let needs_lock = !is_confined && settings.worker.is_none();
+    let _lock = needs_lock.then(|| share_lock(dir)).transpose()?;
+    if !is_confined {
+        follow_parent(parent_pid)?;
+    }
 
     installed::set_listener(|paths| {
         let _ = WorkerMessage::<T>::InstalledFiles(paths).send();
@@ -93,7 +97,9 @@ pub(crate) fn serve_task<T: Task>(
     if let Some(text) = &job.given_seed {
         results::seed::set_cli_arg(text);
     }
-    settings.hidden = job.task.hidden_paths(&settings);
+    if is_confined || settings.worker.is_none() {
+        settings.hidden = job.task.hidden_paths(&settings);
+    }
     settings.hidden.push(dir.to_owned());
     prepare_process(&settings)?;
 
@@ -106,17 +112,22 @@ pub(crate) fn serve_task<T: Task>(
     Ok(())
 }
 
-/// Requests SIGTERM for when the parent exits. Returns a handle that holds a shared lock on `dir`.
-fn follow_parent(parent_pid: i32, dir: &Path) -> io::Result<File> {
+/// Returns a handle that holds a shared lock on `dir`.
+fn share_lock(dir: &Path) -> io::Result<File> {
     let lock = File::open(dir)?;
     let _ = lock.lock_shared();
+    Ok(lock)
+}
+
+/// Requests SIGTERM for when the parent exits.
+fn follow_parent(parent_pid: i32) -> io::Result<()> {
     os::terminate_on_parent_death()?;
     if getppid().as_raw() != parent_pid {
         return Err(io::Error::other(
             "the parent process of this worker has exited",
         ));
     }
-    Ok(lock)
+    Ok(())
 }
 
 /// Blocks until any workers that an earlier, killed `splitbrain` process left

@@ -84,3 +84,49 @@ fn replicas_that_have_yet_to_converge_are_no_definite_violation() {
          --bin splitbrain -- node lww-kv-service",
     );
 }
+
+#[test]
+fn grade_does_not_depend_on_the_number_of_jobs() {
+    let env = require!(set_up()).with_shrinking();
+    let grade = |jobs: u8| {
+        let grade = env.run_json(&format!(
+            "grade counter --item partition --item isolated --item long-outage --jobs {jobs} \
+             --out out{jobs} --bin splitbrain -- node g-counter --bug last-total-wins"
+        ));
+        let mut facts = vec![grade["points"].clone()];
+        for run in list(&grade["items"])
+            .iter()
+            .flat_map(|item| list(&item["runs"]))
+        {
+            facts.extend(["journal_hash", "summary"].map(|field| run[field].clone()));
+            facts.push(run["reduction"]["smallest"]["journal_hash"].clone());
+        }
+        facts
+    };
+
+    let alone = grade(1);
+    assert!(alone.len() > 9 && alone[3].is_string(), "{alone:?}");
+    assert_eq!(grade(3), alone);
+}
+
+#[test]
+fn item_stops_once_it_cannot_meet_its_limit_on_messages() {
+    let env = require!(set_up());
+    env.write(
+        "suite.toml",
+        "suite = { name = 's', title = 'S' }
+        [[item]]
+        id = 'few'
+        workload = 'broadcast'
+        topology = 'total'
+        rate = 100
+        time_limit = 60
+        max_msgs_per_op = 0.1",
+    );
+
+    let grade = env.run_json("grade suite.toml --bin splitbrain -- node broadcast");
+
+    let run = &grade["items"][0]["runs"][0];
+    assert!(text(&run["summary"]).contains("(limit: 0.1)"), "{run:#}");
+    assert!(run["stats"]["ops"]["invoked"].as_u64().expect("a count") < 3000);
+}

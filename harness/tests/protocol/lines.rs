@@ -114,17 +114,20 @@ def on(m):
 }
 
 #[test]
-fn overlong_line_is_dropped_and_prefix_quoted() {
-    let functions = "
+fn endless_line_ends_the_run_and_is_quoted() {
+    let functions = r#"
 def on(m):
     if count == 4:
-        send('c1', {'all': 'x' * (17 << 20)})
-    echo(m)";
+        write('{"src": "n0", "dest": "c1", "body": "')
+        while True:
+            write('x' * 65536)
+    echo(m)"#;
     let node = require!(python_node(functions));
 
     let outcome = RunBuilder::echo(&node).flag("--timeout", "30000").output();
 
     outcome.assert_invalid().assert_echo_check_passed();
+    assert_eq!(outcome.problem_count("line-too-long"), 1, "{outcome}");
     let parts = ["16777216 bytes", r#"{"src": "n0", "dest": "c1""#];
     outcome.assert_anomaly_contains("protocol", "line-too-long", &parts);
 }

@@ -26,6 +26,23 @@ fn event_kinds(env: &TestEnv, flags: &str) -> String {
 }
 
 #[test]
+fn log_reads_no_further_than_it_prints() {
+    let env = require!(TestEnv::with_exact_replay());
+    env.assert_succeeds(
+        "splitbrain test -w unique-ids --seed 1 --rate 500 --time-limit 5 --out run \
+         --bin splitbrain -- node unique-ids",
+    );
+    let path = env.file_path("run/journal.jsonl.zst");
+    let mut journal = std::fs::read(&path).expect("a journal");
+    let end = journal.len();
+    journal[end - 2000..end - 1000].fill(0);
+    std::fs::write(path, journal).expect("the journal is writable");
+
+    env.assert_exits("splitbrain log run > all.txt", 65);
+    env.assert_succeeds("splitbrain log run --to 0.1s");
+}
+
+#[test]
 fn log_merges_and_filters_events() {
     let env = require!(with_program("faulty.py", &[]));
     env.assert_prints(

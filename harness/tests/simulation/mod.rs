@@ -1,9 +1,11 @@
 //! Tests that the simulation neither fails a correct program nor helps a broken one.
 //!
 //! - `work`: the virtual time that a busy program takes.
+//! - `waiting`: loops that wait without blocking.
 //! - `silence`: convergence and message storms after the last request.
 
 mod silence;
+mod waiting;
 mod work;
 
 use serde_json::Value;

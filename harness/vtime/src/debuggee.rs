@@ -39,3 +39,16 @@ pub struct Debuggee {
     /// The virtual ID and the state of each thread, oldest first.
     pub threads: Vec<(i32, Activity)>,
 }
+
+/// A loop in which a node does nothing but read a clock.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ClockLoop {
+    /// The virtual time that the node has spent in such loops.
+    pub spent_ns: u64,
+    /// The real path of the program.
+    pub executable: PathBuf,
+    /// The link-time addresses of the calls on its stack, innermost first.
+    pub calls: Vec<u64>,
+    /// Those calls as `PATH:LINE`, in a Go program. The program controls this text.
+    pub go_lines: Option<Vec<String>>,
+}

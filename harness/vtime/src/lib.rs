@@ -70,7 +70,7 @@ pub use command::{
     Command, DEFAULT_DATE_NS, Error, Event, EventKind, ExitStatus, Progress, SchedulingPolicy,
     Settings, TimeNs,
 };
-pub use debuggee::{Activity, Debuggee, Runtime};
+pub use debuggee::{Activity, ClockLoop, Debuggee, Runtime};
 pub use failure::{Failure, HostFault, ProgramFault};
 pub use host::Host;
 pub use layer::{CopyOn, CopyRule, Layer};

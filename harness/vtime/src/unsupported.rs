@@ -15,7 +15,7 @@ use hardware::{ClockSkew, DiskFault, LostChange};
 use crate::aliases::PathAliases;
 use crate::capabilities::HostCapabilities;
 use crate::command::{Command, Error, Event, Progress, Settings, TimeNs};
-use crate::debuggee::{Debuggee, Runtime};
+use crate::debuggee::{ClockLoop, Debuggee, Runtime};
 use crate::failure::Failure;
 use crate::host::Host;
 use crate::layer::Layer;
@@ -69,6 +69,7 @@ impl World {
 
     unreachable_methods! {
         fn charged_ns(usize) -> u64;
+        fn clock_loop() -> Option<(usize, &ClockLoop)>;
         fn stats() -> Stats;
         fn holds_file_lock(usize) -> bool;
         fn timeouts_s() -> &BTreeSet<u64>;

@@ -18,6 +18,10 @@ const MAX_OUTAGE_S: (f64, f64) = (15.0, 240.0);
 /// The work that the heaviest load may cause. This takes up to a minute of CPU time.
 const LOAD_TIME_SLICES: f64 = 1_000_000.0;
 
+/// The shortest work, as a multiple of the time until the first operation succeeds. After a crash,
+/// a cluster may need that time again.
+const WORK_PER_WARM_UP: f64 = 5.0;
+
 const MAX_LISTED_TIMEOUTS: usize = 6;
 
 /// The observations of one run. They do not depend on the speed of the machine, so all shards of
@@ -28,6 +32,9 @@ pub struct Profile {
     pub work_s: f64,
     /// The same time in a run whose syncs are instant, if that was measured.
     pub fast_work_s: Option<f64>,
+    /// The part of that time which passed before the first operation succeeded.
+    #[serde(default)]
+    pub warm_up_s: f64,
     /// The number of packets during the tests.
     pub packets: u32,
     /// Whether the first node has left data in its directory.
@@ -40,6 +47,9 @@ pub struct Profile {
     pub time_slices_per_s: f64,
     /// Whether an adapter has named a leader. Adapters need not support that request.
     pub has_named_leader: bool,
+    /// A note about a loop that makes every run slow.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub clock_loop: Option<String>,
     /// The features that the programs were refused, and have worked without.
     pub refusals: Vec<String>,
 }
@@ -52,6 +62,13 @@ impl Profile {
         } else {
             self.fast_work_s.unwrap_or(self.work_s)
         }
+    }
+
+    /// Returns the factor by which runs must be longer, because the programs are slow to serve.
+    pub(super) fn stretch(&self) -> f64 {
+        (WORK_PER_WARM_UP * self.warm_up_s / self.work_s)
+            .ceil()
+            .max(1.0)
     }
 
     /// Returns whether any node has synced a file.
@@ -92,6 +109,9 @@ impl fmt::Display for Profile {
                 ", and timeouts of {}",
                 format_truncated_list(timeouts, MAX_LISTED_TIMEOUTS)
             )?;
+        }
+        if let Some(note) = &self.clock_loop {
+            write!(f, ". Note: {note}")?;
         }
         Ok(())
     }

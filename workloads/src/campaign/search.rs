@@ -9,6 +9,8 @@
 //!
 //! Each run depends only on its number, and not on the results of the others.
 
+use std::borrow::Cow;
+
 use super::calibration::round;
 use super::plan::MatrixCell;
 use super::profile::Profile;
@@ -24,6 +26,9 @@ const KINDS_OF_RUN: usize = 4;
 /// One in this many runs is harsh, for a cluster and for a single node.
 const CLUSTER_HARSH_PERIOD: u32 = 2;
 const SINGLE_NODE_HARSH_PERIOD: u32 = 4;
+/// At first, one in this many harsh runs gives way to an aimed one, up to this number of them.
+const HARSH_TURNS_PER_AIM: u32 = 3;
+const MAX_EARLY_AIMS: usize = 6;
 
 /// A fault just after an event.
 #[derive(Clone, Copy)]
@@ -53,7 +58,9 @@ impl From<RunOptions> for Draw {
 
 /// The choices of one cell of a campaign.
 pub(super) struct Search<'a> {
-    pub(super) cell: &'a MatrixCell,
+    /// The cell, with a `time_limit` that is `stretch` times its own.
+    pub(super) cell: Cow<'a, MatrixCell>,
+    pub(super) stretch: f64,
     pub(super) scenario: &'a Scenario,
     pub(super) layout: Layout,
     pub(super) profile: &'a Profile,
@@ -80,8 +87,19 @@ impl<'a> Search<'a> {
         if is_embedded_store && must_persist && !cell.has_own_faults() {
             faults.push(Fault::DiskError);
         }
+
+        let mut cell = Cow::Borrowed(cell);
+        let stretch = if cell.is_fixed("time_limit") {
+            1.0
+        } else {
+            profile.stretch()
+        };
+        if stretch > 1.0 {
+            cell.to_mut().options.time_limit *= stretch;
+        }
         Some(Self {
             cell,
+            stretch,
             scenario,
             layout,
             profile,
@@ -94,9 +112,12 @@ impl<'a> Search<'a> {
     pub(super) fn draw(&self, number: u32) -> Draw {
         let seed = self.seed.nth(number.into());
         let mut draw = match self.harsh_period() {
-            Some(period) if number % period == period - 1 => self
-                .keep_fixed(&self.draw_harsh(number / period, seed))
-                .into(),
+            Some(period) if number % period == period - 1 => {
+                let turn = number / period;
+                self.draw_early_aim(turn, seed)
+                    .unwrap_or_else(|| self.keep_fixed(&self.draw_harsh(turn, seed)))
+                    .into()
+            }
             Some(period) => self.draw_simple(number - number / period, seed),
             None => self.draw_simple(number, seed),
         };
@@ -118,6 +139,21 @@ impl<'a> Search<'a> {
         }
     }
 
+    /// Returns the aimed run that replaces this turn of the harsh runs, if one does. A slow server
+    /// would otherwise spend its whole budget before the first.
+    fn draw_early_aim(&self, harsh_turn: u32, seed: Seed) -> Option<RunOptions> {
+        let turn = (harsh_turn / HARSH_TURNS_PER_AIM) as usize;
+        let is_due = harsh_turn % HARSH_TURNS_PER_AIM == 1 && turn < self.early_aim_count();
+        is_due.then(|| self.draw_aimed(turn, seed, &mut seed.stream("search")))?
+    }
+
+    fn early_aim_count(&self) -> usize {
+        match self.harsh_period() {
+            Some(_) => self.aims().len().min(MAX_EARLY_AIMS),
+            None => 0,
+        }
+    }
+
     /// Returns the simple run with this `number`.
     fn draw_simple(&self, number: u32, seed: Seed) -> Draw {
         let random = &mut seed.stream("search");
@@ -132,7 +168,9 @@ impl<'a> Search<'a> {
                 let turn = index / KINDS_OF_RUN;
                 match index % KINDS_OF_RUN {
                     0 => self.take_turn(&repeated, turn, random),
-                    1 => self.draw_aimed(turn, seed, random).map(Draw::from),
+                    1 => self
+                        .draw_aimed(self.early_aim_count() + turn, seed, random)
+                        .map(Draw::from),
                     2 => None,
                     _ => self.take_turn(&single, single.len() + turn, random),
                 }

@@ -228,7 +228,7 @@ impl Search<'_> {
             Pattern::Repeated => random.between(3, MAX_REPETITIONS),
             Pattern::Short | Pattern::Long => 1,
         };
-        let slot_s = self.profile.work_s_with(injection.fault) / count as f64;
+        let slot_s = self.stretch * self.profile.work_s_with(injection.fault) / count as f64;
         let for_s = if injection.pattern == Pattern::Long {
             self.make_room(&mut options, self.draw_outage_s(is_first, random))
         } else if is_client && count > 1 && !self.cell.is_fixed("nemesis_duration") {

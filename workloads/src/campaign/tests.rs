@@ -186,6 +186,32 @@ fn simple_options() -> Vec<RunOptions> {
 }
 
 #[test]
+fn slow_server_gets_an_aimed_fault_within_ten_runs() {
+    let runs = searched_options("");
+
+    let aimed = runs[..10].iter().filter(|run| run.nemesis_after.is_some());
+    assert_eq!(aimed.count(), 2);
+}
+
+#[test]
+fn runs_are_longer_if_the_first_operation_succeeds_late() {
+    let shortest_s = |keys: &str, warm_up_s: f64| {
+        let profile = Profile {
+            time_slices_per_s: 10.0,
+            work_s: 10.0,
+            warm_up_s,
+            ..Profile::default()
+        };
+        let runs = options_for_profile(keys, profile);
+        let simple = runs.iter().step_by(2).filter(|run| run.rounds.is_none());
+        simple.map(|run| run.time_limit).fold(f64::MAX, f64::min)
+    };
+
+    assert_eq!(shortest_s("", 6.0), 3.0 * shortest_s("", 1.0));
+    assert_eq!(shortest_s("time_limit = 10", 6.0), 10.0);
+}
+
+#[test]
 fn every_second_run_on_a_cluster_has_many_long_faults() {
     let runs = searched_options("");
 

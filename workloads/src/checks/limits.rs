@@ -14,6 +14,23 @@ const NAME: &str = "limits";
 /// a check reports it, the latency limits apply to it instead of the operation latency.
 pub(crate) const STABLE_LATENCY_MS: &str = "stable_latency_ms";
 
+/// How many times the messages that its planned operations allow a run may send before it is
+/// decided. No run invokes that many more operations, and a near miss gets its complete figures.
+const DECISIVE_EXCESS: f64 = 3.0;
+/// The operations of a client that count in addition to the planned ones, such as final reads.
+const SPARE_OPS_PER_CLIENT: f64 = 10.0;
+
+/// Returns the number of messages after which a run cannot meet `max_msgs_per_op` any more.
+pub(super) fn decisive_messages(
+    options: &RunOptions,
+    planned_ops: f64,
+    clients: usize,
+) -> Option<u64> {
+    let ops = planned_ops + SPARE_OPS_PER_CLIENT * clients as f64;
+    let allowed = options.max_msgs_per_op?;
+    Some((allowed * ops * DECISIVE_EXCESS) as u64)
+}
+
 /// A configured limit and the measured value.
 struct Limit {
     anomaly: AnomalyKind,

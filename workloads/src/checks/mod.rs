@@ -65,6 +65,8 @@ pub struct RunChecks<'a> {
     /// The name of the corresponding Maelstrom workload, if there is one.
     maelstrom: Option<&'static str>,
     has_reduced_load: bool,
+    /// The number of messages between nodes after which the run exceeds its limit in any case.
+    decisive_messages: Option<u64>,
     was_cut_short: bool,
     /// Whether the latest invocation belongs to a final phase.
     is_final_phase: bool,
@@ -154,6 +156,7 @@ impl<'a> RunChecks<'a> {
             side_channel: side_channel.map(|monitor| PanicGuard::new(Box::new(monitor))),
             deadline: RecoveryDeadline::new(options),
             has_reduced_load: false,
+            decisive_messages: None,
             was_cut_short: false,
             is_final_phase: false,
             stats: StatsCollector::default(),
@@ -176,6 +179,11 @@ impl<'a> RunChecks<'a> {
         for check in self.checks.iter_mut().chain(&mut self.availability) {
             check.on_reduced_load();
         }
+    }
+
+    /// Tells the checks how many operations the `clients` will invoke on average.
+    pub fn expect_ops(&mut self, planned_ops: f64, clients: usize) {
+        self.decisive_messages = limits::decisive_messages(&self.options, planned_ops, clients);
     }
 
     /// Returns the faults of the run so far.
@@ -237,6 +245,9 @@ impl<'a> RunChecks<'a> {
     /// to reject it too.
     #[must_use]
     pub fn is_violated(&self) -> bool {
+        if self.has_too_many_messages() {
+            return true;
+        }
         if self.options.lenient && self.maelstrom.is_some() {
             return self
                 .checks
@@ -250,6 +261,11 @@ impl<'a> RunChecks<'a> {
                 .side_channel
                 .as_ref()
                 .is_some_and(PanicGuard::is_violated)
+    }
+
+    fn has_too_many_messages(&self) -> bool {
+        let messages = self.stats.server_messages();
+        self.decisive_messages.is_some_and(|limit| messages > limit)
     }
 
     /// Returns whether any check needs the nodes to converge. See [`Monitor::is_eventual`].
@@ -283,6 +299,7 @@ impl<'a> RunChecks<'a> {
     /// Finishes all checks and returns their results.
     #[must_use]
     pub fn finish(mut self) -> RunReport {
+        let was_stopped_by_limit = self.was_cut_short && self.has_too_many_messages();
         let stats = self.stats.finish();
         let mut checks = Vec::new();
         for monitor in self.checks {
@@ -314,6 +331,10 @@ impl<'a> RunChecks<'a> {
             }
         }
 
+        // Maelstrom might have excused the other failures at the end of the run.
+        if was_stopped_by_limit && self.options.lenient && self.maelstrom.is_some() {
+            checks.retain(|check| check.verdict() != Verdict::Invalid);
+        }
         if !self.has_reduced_load
             && let Some(result) = limits::check(&self.options, &stats, &checks)
         {

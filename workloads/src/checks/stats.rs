@@ -78,6 +78,11 @@ impl StatsCollector {
         }
     }
 
+    /// Returns the number of messages that nodes have sent to nodes and services so far.
+    pub(super) fn server_messages(&self) -> u64 {
+        self.messages.servers
+    }
+
     fn on_complete(&mut self, op: &Operation) {
         let kind = op.completion.kind;
         self.unaffected.remove(&op.invocation.process);

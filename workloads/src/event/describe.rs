@@ -29,7 +29,7 @@ impl ProblemEvent {
                 prefix,
                 limit_bytes,
             } => format!(
-                "{node} wrote a line of more than {limit_bytes} bytes, which was dropped. It \
+                "{node} wrote a line of more than {limit_bytes} bytes, so the run was stopped. It \
                  starts with {prefix}."
             ),
             Symptom::PartialLine(line) => format!("{node} exited in the middle of a line: {line}."),

@@ -251,6 +251,8 @@ impl Plan {
             RunChecks::with_model_launcher(scenario, &self.options, &self.layout, launcher);
         if self.has_reduced_load {
             checks.on_reduced_load();
+        } else {
+            checks.expect_ops(self.planned_ops(), self.layout.clients.len());
         }
         checks
     }

@@ -78,6 +78,14 @@ impl Plan {
         self.rounds.get(index).cloned()
     }
 
+    /// Returns the number of operations that clients invoke on average if none has to wait.
+    pub(super) fn planned_ops(&self) -> f64 {
+        (0..)
+            .map_while(|index| self.round(index))
+            .map(|round| round.rate * round.length_ns as f64 / 1e9)
+            .sum()
+    }
+
     /// Returns the time for which clients send requests, plus the recovery between rounds.
     #[must_use]
     pub fn duration_s(&self) -> f64 {

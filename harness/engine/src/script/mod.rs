@@ -168,9 +168,8 @@ impl<'a> Script<'a> {
                 self.end = Some(ScriptEnd::StartFailed(node, error));
             }
             Input::Exited(node, _) => self.end = Some(ScriptEnd::Exited(node)),
-            Input::Line(node, line)
-            | Input::LineTooLong(node, line, _)
-            | Input::PartialLine(node, line) => {
+            Input::LineTooLong(..) => self.end = Some(ScriptEnd::OutputLimitExceeded),
+            Input::Line(node, line) | Input::PartialLine(node, line) => {
                 self.busy_node.take_if(|busy_node| *busy_node == node);
                 let text = String::from_utf8_lossy(line);
                 match self.case.describe_forgery(node, &text) {

@@ -92,7 +92,7 @@ pub(crate) struct GradeArgs {
     #[arg(long, value_name = "DIR", group = "class", conflicts_with_all = ["bin", "dir"])]
     pub(crate) all: Option<PathBuf>,
 
-    /// Maximum number of submissions to grade in parallel [default: one per CPU, or 1 in real time]
+    /// Maximum number of submissions, or of one submission's items, at a time [default: one per CPU, or 1 in real time]
     #[arg(short, long, value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=64))]
     pub(crate) jobs: Option<u16>,
@@ -170,6 +170,21 @@ impl GradeArgs {
             return Err(FatalError::ignored_flag(flag, reason));
         }
         Ok(())
+    }
+
+    /// Returns whether the items of one program can neither disturb each other, nor need turns.
+    fn can_run_items_at_once(
+        &self,
+        target: &GradeTarget,
+        output: &Output,
+        settings: &Settings,
+    ) -> bool {
+        target.clock.is_virtual()
+            && settings.layers.is_some_and(|layers| layers.namespaces)
+            && self.trust() == Trust::Graded
+            && target.deadline.is_none()
+            // It prints the problems of the current run as they occur.
+            && !output.verbose
     }
 
     /// Returns the trust in the programs. On Gradescope, `--bin` is a student's submission, unless
@@ -295,7 +310,7 @@ fn grade_program(
     let _lock = claim_dir(&dir, ResultKind::Grade)?;
 
     reports.create_event_log()?;
-    let mut executor = Executor::new(limits.to_run_limits(), None, *output, settings)?;
+    let mut executor = Executor::new(limits.to_run_limits(), args.jobs, *output, settings)?;
     let mut live = LiveGrade::start(suite, reports, output)?;
     let grade_dir = GradeDir::begin(&dir, &source, suite, &target, output, settings)?;
     let document = match access {
@@ -303,7 +318,13 @@ fn grade_program(
             access.hidden.extend(reports.files());
             access.hidden.extend(reports.gradescope_metadata());
             access.writable.push(dir.clone());
+            let jobs = if args.can_run_items_at_once(&target, output, settings) {
+                executor.max_workers
+            } else {
+                1
+            };
             let task = GradeTask {
+                jobs,
                 suite: source,
                 target,
                 subject,

@@ -78,15 +78,16 @@ pub(super) fn find_name(name: &str, valid: &[String]) -> Result<usize, FatalErro
 }
 
 impl LogArgs {
-    fn matches(&self, entry: &Entry) -> bool {
-        let time_ns = entry.time_ns();
-        let is_too_early = self.from.is_some_and(|from_ns| time_ns < from_ns);
+    fn is_too_late(&self, entry: &Entry) -> bool {
         // Times are printed in microseconds.
-        let is_too_late = self.to.is_some_and(|to_ns| time_ns / 1000 > to_ns / 1000);
-        if is_too_early || is_too_late {
+        self.to
+            .is_some_and(|to_ns| entry.time_ns() / 1000 > to_ns / 1000)
+    }
+
+    fn matches(&self, entry: &Entry) -> bool {
+        if self.from.is_some_and(|from_ns| entry.time_ns() < from_ns) {
             return false;
         }
-
         if !self.node.is_empty() && !self.node.iter().any(|name| entry.involves(name)) {
             return false;
         }
@@ -154,6 +155,9 @@ pub(crate) fn run(
                 return Err(error.into());
             }
         };
+        if args.is_too_late(&entry) {
+            break;
+        }
         if !args.matches(&entry) {
             continue;
         }

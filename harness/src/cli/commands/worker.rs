@@ -9,8 +9,9 @@ use crate::campaign::{CalibrationTask, RunTask};
 use crate::cli::FatalError;
 use crate::cli::output::Output;
 use crate::cli::suite::SuiteSelection;
+use crate::grade::ItemRuns;
 use crate::grade::class::ClassSubmission;
-use crate::grade::worker::{GivenProgram, GradeTask, Subject};
+use crate::grade::worker::{GivenProgram, GradeTask, ShrinkTask, Subject};
 use crate::rerun::Rerun;
 use crate::run::RunRequest;
 use crate::workers::{Task, serve_task};
@@ -33,6 +34,8 @@ pub(crate) fn run(args: &WorkerArgs, output: &Output) -> Result<Exit, FatalError
         RunTask::KIND => serve_task::<RunTask>,
         GivenProgram::KIND => serve_task::<GradeTask<SuiteSelection, GivenProgram>>,
         ClassSubmission::KIND => serve_task::<GradeTask<SuiteSelection, ClassSubmission>>,
+        ItemRuns::KIND => serve_task::<ItemRuns>,
+        ShrinkTask::KIND => serve_task::<ShrinkTask>,
         Rerun::KIND => serve_task::<Rerun>,
         RunRequest::KIND => serve_task::<RunRequest>,
         kind => return Err(FatalError::usage(format!("unknown kind of task `{kind}`"))),

@@ -41,6 +41,8 @@ pub(crate) struct Probes {
     pub(crate) stacks: Option<NodeStacks>,
     /// The switches that exploration made in a run that failed, oldest first.
     pub(crate) switches: Vec<ThreadSwitch>,
+    /// A note about a node that has made the run slow, because it keeps reading the clock.
+    pub(crate) clock_loop: Option<String>,
     /// The timeouts that the programs have set, in seconds, if the plan watches events.
     pub(crate) timeouts_s: Vec<u64>,
     /// The features that the tracer has refused to any program.
@@ -119,6 +121,9 @@ pub(crate) async fn run(
         .any(|check| check.verdict() == Verdict::Invalid);
     if has_failed && !backend.probes.is_trial {
         backend.probes.switches = backend.describe_switches();
+    }
+    if !backend.probes.is_trial {
+        backend.probes.clock_loop = backend.describe_clock_loop();
     }
 
     backend.inspect(TimeNs::MAX);

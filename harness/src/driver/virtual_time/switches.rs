@@ -1,4 +1,4 @@
-//! Translates the switches of exploration into source lines.
+//! Translates the switches of exploration, and the place of a busy loop, into source lines.
 //!
 //! Debugging information is a complex format that the program controls, so `addr2line` reads it, in
 //! a sandbox.
@@ -12,7 +12,7 @@ use results::document::{ThreadKind, ThreadSwitch};
 use vtime::{Actor, Switch, SwitchPoint};
 
 use super::backend::VirtualBackend;
-use crate::program::diagnose::parse_source_lines;
+use crate::program::diagnose::{find_own_line, parse_source_lines};
 
 const MAX_EXECUTABLES: usize = 4;
 const MAX_ADDRESSES: usize = 2_000;
@@ -55,6 +55,26 @@ impl VirtualBackend<'_> {
         descriptions
     }
 
+    /// Describes the loop in which a node has spent a notable time on reading the clock.
+    pub(super) fn describe_clock_loop(&self) -> Option<String> {
+        let (node, found) = self.world.clock_loop()?;
+        let lines = match &found.go_lines {
+            Some(lines) => lines.join("\n"),
+            None => self
+                .run_addr2line(node, &found.executable, &found.calls)
+                .unwrap_or_default(),
+        };
+        let line = find_own_line(&lines);
+        Some(format!(
+            "{} spent {:.1} of {:.1} s in a loop{} that only reads the clock. Virtual time cannot \
+             skip such a loop, so a short sleep in it would make runs much faster",
+            self.layout.ids[node],
+            found.spent_ns as f64 / 1e9,
+            self.world.now_ns() as f64 / 1e9,
+            line.map_or(String::new(), |line| format!(" at {line}")),
+        ))
+    }
+
     fn find_source_lines<'a>(&self, switches: &'a [Switch]) -> SourceLines<'a> {
         let mut wanted: BTreeMap<&Path, (usize, BTreeSet<u64>)> = BTreeMap::new();
         for switch in switches {
@@ -72,19 +92,14 @@ impl VirtualBackend<'_> {
         for (path, (node, addresses)) in wanted.into_iter().take(MAX_EXECUTABLES) {
             // Without the tool, the report shows the addresses.
             let output = self
-                .run_addr2line(node, path, &addresses)
+                .run_addr2line(node, path, &Vec::from_iter(addresses))
                 .unwrap_or_default();
             lines.insert(path, parse_source_lines(&output));
         }
         lines
     }
 
-    fn run_addr2line(
-        &self,
-        node: usize,
-        path: &Path,
-        addresses: &BTreeSet<u64>,
-    ) -> io::Result<String> {
+    fn run_addr2line(&self, node: usize, path: &Path, addresses: &[u64]) -> io::Result<String> {
         let mut command = Command::new("timeout");
         command
             .args(["-s", "KILL", TIMEOUT_S, "addr2line", "-a", "-i", "-e"])

@@ -357,6 +357,7 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
             all_items: submission.grade.items.clone(),
             trust: Trust::Submission,
             is_watched: false,
+            jobs: 1,
             steps: BTreeMap::new(),
             spent: Duration::ZERO,
             access,

@@ -13,8 +13,9 @@ use std::time::{Duration, Instant};
 use workloads::suite::{Item, ItemKind, PathMatch, Suite};
 use workloads::{Workload, resolve_workload};
 
-use super::deadline::{Deadline, within};
+use super::deadline::within;
 use super::probe::{ProbeOutcome, ProbeResult, Prober, subcommands};
+use crate::os::Deadline;
 use crate::prepare::build::wall_limit_of_command;
 use crate::prepare::{
     BuildOptions, Candidates, PrepareError, PrepareErrorKind, ProjectFile, Recipe, Workspace,

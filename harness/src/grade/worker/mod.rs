@@ -46,6 +46,7 @@ pub(crate) use notices::GradeNotice;
 use notices::NoticeSender;
 pub(crate) use project::Project;
 pub(crate) use queue::{GradeListener, grade_all};
+pub(crate) use shrinking::ShrinkTask;
 
 /// A subject whose programs have been found and built.
 pub(crate) struct Prepared {
@@ -113,6 +114,8 @@ pub(crate) struct GradeTask<S, P> {
     pub(crate) is_watched: bool,
     /// The steps that earlier attempts have settled, by directory.
     pub(crate) steps: BTreeMap<PathBuf, StepOutcome>,
+    /// The number of runs at a time.
+    pub(crate) jobs: usize,
     /// The real time of the workers that have died in this attempt.
     pub(crate) spent: Duration,
     #[serde(skip)]
@@ -211,6 +214,8 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
         executor: &mut Executor,
     ) -> GradeDocument {
         request.dir.clone_from(&self.dir);
+        request.jobs = self.jobs;
+        executor.max_workers = self.jobs;
         budget.add_runs(request);
         if request.has_unbuilt_candidate {
             send_notice::<Self>(GradeNotice::CandidateNotBuilt);
@@ -228,7 +233,7 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
             return unprepared_grade(suite, &error);
         }
         if self.target.shrinks {
-            shrinking::shrink_failures(&mut document, &mut observer, request.deadline, executor);
+            shrinking::shrink_failures(&mut document, &mut observer, request, executor);
         }
         document
     }

@@ -176,6 +176,13 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
                 return Ok(());
             }
             (Ok(grade), _) => grade,
+            // Several runs together may have reached a limit that none reaches alone.
+            (Err(_), _) if self.tasks[index].jobs > 1 => {
+                self.tasks[index].jobs = 1;
+                self.start_times[index] = None;
+                self.pending.push_front(index);
+                return Ok(());
+            }
             (Err(error), Some(step)) => {
                 // The files are incomplete, and may be what has reached the limit.
                 let _ = remove_result(&step);
@@ -217,6 +224,7 @@ impl<S, P> GradeQueue<'_, S, P> {
         let mut steps = std::mem::take(&mut self.tasks[index].steps);
         steps.retain(|_, outcome| !self.is_worth_retrying(index, outcome));
         self.tasks[index].steps = steps;
+        self.tasks[index].jobs = 1;
         self.start_times[index] = None;
         self.retries.push_back(index);
     }

@@ -1,26 +1,31 @@
 //! Shrinks the distinct failures of a grade, after all items have their points.
 //!
 //! Each search is a step of its own. If it kills the worker, the next one finds every item settled,
-//! and shrinks nothing.
+//! and shrinks nothing. Searches run in pairs that split the remaining work, however many workers
+//! there are, so that their results do not depend on that.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::time::Instant;
 
 use checker::Verdict;
 use results::VerdictDocument;
 use results::document::{GradeDocument, ItemCause, ItemResult};
 use results::run_dir::CANDIDATE_DIR;
+use serde::{Deserialize, Serialize};
 
 use super::notices::NoticeSender;
 use super::{GradeNotice, Subject};
+use crate::error::FatalError;
 use crate::grade::points::nested_note;
-use crate::grade::{Deadline, GradeObserver, SuiteSource};
+use crate::grade::{Deadline, GradeObserver, GradeRequest, SuiteSource};
 use crate::program::Program;
 use crate::rerun::shrink::quick::{Budget, estimate_search, shrink_failure};
-use crate::workers::Executor;
+use crate::workers::{Executor, Task};
 
 /// The work for all failures of one grade. Grading a seed exercise takes about half as much.
 const WORK_PER_GRADE: f64 = 120.0;
+const SEARCHES_AT_A_TIME: usize = 2;
 
 /// One cause of lost points.
 struct Failure {
@@ -34,7 +39,7 @@ struct Failure {
 pub(super) fn shrink_failures<S: SuiteSource, P: Subject>(
     grade: &mut GradeDocument,
     observer: &mut NoticeSender<'_, S, P>,
-    deadline: Option<Deadline>,
+    request: &GradeRequest,
     executor: &mut Executor,
 ) {
     // Without namespaces, a hidden item can leave its tests for a later run to show, if only in the
@@ -46,7 +51,9 @@ pub(super) fn shrink_failures<S: SuiteSource, P: Subject>(
 
     let mut budget = Budget {
         work: WORK_PER_GRADE,
-        deadline: observer.budget.deadline(Deadline::next_turn(deadline)),
+        deadline: observer
+            .budget
+            .deadline(Deadline::next_turn(request.deadline)),
     };
     let failures = find_failures(grade, &observer.failed_programs, &budget);
     if !failures.is_empty() {
@@ -56,20 +63,91 @@ pub(super) fn shrink_failures<S: SuiteSource, P: Subject>(
         });
     }
 
-    for Failure {
-        program, mut run, ..
-    } in failures
-    {
-        if !budget.covers(&run) || executor.signal_exit().is_some() {
+    for pair in failures.chunks(SEARCHES_AT_A_TIME) {
+        let tasks = share_work(pair, &budget);
+        let Some(first) = tasks.first().filter(|_| executor.signal_exit().is_none()) else {
+            continue;
+        };
+        let step = Path::new(&first.run.run_dir).join(CANDIDATE_DIR);
+        if observer.on_step_start(&step).is_some() {
             continue;
         }
-        let step = Path::new(&run.run_dir).join(CANDIDATE_DIR);
-        if observer.on_step_start(&step).is_none() {
-            shrink_failure(&mut run, &program, &mut budget, executor);
-            observer.on_step_finish(None);
-            enter_run(&mut grade.items, &run);
+
+        let mut results = Vec::new();
+        if tasks.len() > 1 && request.jobs > 1 {
+            let finished = executor.run_all(&request.dir, tasks).ok().flatten();
+            results.extend(finished.into_iter().flatten().flatten());
+        } else {
+            results.extend(tasks.into_iter().map(|task| task.search(executor)));
+        }
+        observer.on_step_finish(None);
+        for result in results {
+            budget.work -= result.work;
+            enter_run(&mut grade.items, &result.run);
         }
     }
+}
+
+/// The search for a smaller run. As a result, it has that run and the work that it has taken.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ShrinkTask {
+    program: Program,
+    run: VerdictDocument,
+    work: f64,
+    end: Option<Deadline>,
+}
+
+impl ShrinkTask {
+    fn search(mut self, executor: &mut Executor) -> Self {
+        #[expect(clippy::disallowed_methods, reason = "this limit is in real time")]
+        let deadline = self.end.map(|end| Instant::now() + end.remaining());
+        let mut budget = Budget {
+            work: self.work,
+            deadline,
+        };
+        shrink_failure(&mut self.run, &self.program, &mut budget, executor);
+        self.work -= budget.work;
+        self
+    }
+}
+
+impl Task for ShrinkTask {
+    const KIND: &'static str = "shrink";
+    type Notice = ();
+    type Output = Self;
+
+    fn execute(self, _: &Path, executor: &mut Executor) -> Result<Self, FatalError> {
+        Ok(self.search(executor))
+    }
+}
+
+/// Splits `budget` evenly among as many of the first `failures` as it covers.
+fn share_work(failures: &[Failure], budget: &Budget) -> Vec<ShrinkTask> {
+    let mut chosen = Vec::from_iter(
+        failures
+            .iter()
+            .filter(|failure| budget.covers(&failure.run)),
+    );
+    let mut share = Budget { ..*budget };
+    loop {
+        share.work = budget.work / chosen.len().max(1) as f64;
+        if chosen.iter().all(|failure| share.covers(&failure.run)) {
+            break;
+        }
+        chosen.pop();
+    }
+
+    #[expect(clippy::disallowed_methods, reason = "this limit is in real time")]
+    let remaining = budget
+        .deadline
+        .map(|end| end.saturating_duration_since(Instant::now()));
+    let to_task = |failure: &Failure| ShrinkTask {
+        program: failure.program.clone(),
+        run: failure.run.clone(),
+        work: share.work,
+        end: remaining.map(Deadline::after),
+    };
+    chosen.into_iter().map(to_task).collect()
 }
 
 /// Returns the failures of the visible items that can be shrunk, in the order of the report.

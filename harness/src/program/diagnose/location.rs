@@ -75,11 +75,10 @@ pub(crate) fn parse_source_lines(output: &str) -> BTreeMap<u64, String> {
     let mut lines = BTreeMap::new();
     let mut current = None;
     for text in output.lines() {
-        let without_discriminator = text.split(" (").next().unwrap_or(text);
         if let Some(digits) = text.strip_prefix("0x") {
             current = u64::from_str_radix(digits, 16).ok();
         } else if let Some(address) = current
-            && let Some(location) = Location::parse(without_discriminator)
+            && let Some(location) = parse_addr2line(text)
         {
             lines.insert(address, truncate(&location.to_string(), MAX_LOCATION_CHARS));
             if !is_library_path(&location.path) {
@@ -88,6 +87,18 @@ pub(crate) fn parse_source_lines(output: &str) -> BTreeMap<u64, String> {
         }
     }
     lines
+}
+
+/// Returns the first of some lines with `PATH:LINE` that is outside of libraries.
+pub(crate) fn find_own_line(output: &str) -> Option<String> {
+    let mut locations = output.lines().filter_map(parse_addr2line);
+    let own = locations.find(|location| !is_library_path(&location.path))?;
+    Some(truncate(&own.to_string(), MAX_LOCATION_CHARS))
+}
+
+fn parse_addr2line(text: &str) -> Option<Location> {
+    let without_discriminator = text.split(" (").next()?;
+    Location::parse(without_discriminator)
 }
 
 #[cfg(test)]

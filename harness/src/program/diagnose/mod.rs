@@ -17,7 +17,7 @@ pub(crate) mod stop_reason;
 mod test_results;
 mod uncaught;
 
-pub(crate) use location::parse_source_lines;
+pub(crate) use location::{find_own_line, parse_source_lines};
 pub(crate) use messages::Lack;
 pub(crate) use sanitizers::SanitizerParser;
 pub(crate) use stack_dump::{find_waiting_line, parse_stack_dump};

@@ -10,7 +10,7 @@
 mod elf;
 pub(crate) mod go_heap;
 pub(crate) mod page;
-mod pclntab;
+pub(crate) mod pclntab;
 pub(crate) mod sites;
 pub(crate) mod stack;
 pub(crate) mod sync_sites;

@@ -91,6 +91,23 @@ pub(super) struct Instructions<'a> {
     inline_tree: &'a [u8],
 }
 
+/// Returns `PATH:LINE` for each of the link-time `addresses` in the contents of a Go executable.
+pub(crate) fn source_lines(bytes: &[u8], addresses: &[u64]) -> Option<Vec<String>> {
+    let image = Image::parse(bytes)?;
+    let module = Module::find(&image)?;
+    let to_line = |&address: &u64| {
+        let function = module
+            .functions()
+            .take_while(|function| function.address <= address)
+            .last()?;
+        let offset = u32::try_from(address - function.address).ok()?;
+        let instructions = module.instructions(&function)?;
+        let path = String::from_utf8_lossy(instructions.file(offset)?);
+        Some(format!("{path}:{}", instructions.line(offset)))
+    };
+    Some(addresses.iter().filter_map(to_line).collect())
+}
+
 impl<'a> Module<'a> {
     /// Finds `runtime.moduledata`, which is in one of the last segments.
     pub(super) fn find(image: &Image<'a>) -> Option<Self> {

@@ -22,7 +22,7 @@ const FREE_READS: TimeNs = 900;
 pub(crate) const CALIBRATING_READ_NS: u16 = 4_000;
 
 /// Timed waits end at a multiple of this time, which is Linux's default timer slack.
-const TIMER_SLACK_NS: TimeNs = 50_000;
+pub(crate) const TIMER_SLACK_NS: TimeNs = 50_000;
 
 /// ID of `CLOCK_SGI_CYCLE`, which Linux no longer supports.
 const CLOCK_SGI_CYCLE: i32 = 10;

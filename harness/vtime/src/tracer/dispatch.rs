@@ -322,7 +322,6 @@ impl World {
         let process = self.thread_process_mut(id);
         process.load.update(process.cpu_ns, spin_after_ns);
         let is_spinning = process.load.is_spinning;
-        let is_ahead = self.is_ahead(id);
 
         let thread = self.thread_mut(id);
         let number = thread.registers.syscall_number();
@@ -332,9 +331,10 @@ impl World {
         }
         if !CLOCK_CALLS.contains(&number) {
             thread.burst.clock_slices = 0;
-        } else if is_ahead {
-            thread.burst.clock_slices += 1;
+        } else if self.is_ahead(id) {
+            self.on_clock_slice(id);
         }
+        let thread = self.thread_mut(id);
         let Some(cost_ns) = thread.burst.end_slice(is_spinning) else {
             return false;
         };

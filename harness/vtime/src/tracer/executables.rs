@@ -13,6 +13,7 @@ use object::{LittleEndian, ReadCache, StringTable};
 use crate::arch::page::RANDOM_U32_CODE;
 use crate::image::go_heap::HeapCounterSite;
 use crate::image::page::RANDOM_U32;
+use crate::image::pclntab::source_lines;
 use crate::model::footprint::{ENTRY_BYTES, Footprint};
 use crate::sys::trace::{Tid, poke};
 
@@ -29,7 +30,7 @@ const MAX_SCAN_BYTES: u64 = 32 << 20;
 /// Limit on the section headers that are read, because the executable is untrusted.
 const MAX_SECTIONS: u32 = 1 << 12;
 
-/// Size limit for finding the heap counter of a Go executable.
+/// Size limit for reading the tables of a Go executable.
 const MAX_GO_BYTES: u64 = 400 << 20;
 
 /// Caches facts about executables, keyed by their device, inode number and time of change.
@@ -176,6 +177,15 @@ fn contains_random_device(bytes: &[u8]) -> bool {
 /// `.go.buildinfo` section, which stripping does not remove.
 pub(super) fn is_go_program(tid: Tid) -> bool {
     has_section(tid, b".go.buildinfo") == Some(true)
+}
+
+/// Returns the source lines of link-time `addresses`, if this process runs a Go program.
+pub(super) fn find_go_lines(tid: Tid, addresses: &[u64]) -> Option<Vec<String>> {
+    let path = format!("/proc/{tid}/exe");
+    if !is_go_program(tid) || fs::metadata(&path).ok()?.len() > MAX_GO_BYTES {
+        return None;
+    }
+    source_lines(&fs::read(path).ok()?, addresses)
 }
 
 /// Returns whether the executable of this process has the section `name`, or `None` if it is not a

@@ -28,6 +28,7 @@
 //! - `network_actions`: the effects of the network on nodes and threads.
 //! - `inject`: system call injection into waiting threads.
 //! - `stops`: bounded waits for a stop that is due at once.
+//! - `clock_loops`: the place of a loop that only reads a clock.
 //! - `stalls`: threads that compute for long, or that block in the kernel.
 //!
 //! Functions that take the world handle specific behaviors of programs:
@@ -42,6 +43,7 @@
 mod after_exec;
 mod api;
 mod blocked_syscall;
+mod clock_loops;
 mod debug;
 mod disk;
 mod dispatch;

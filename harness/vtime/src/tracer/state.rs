@@ -376,6 +376,7 @@ pub(crate) enum TimerKey {
 pub(crate) struct Node {
     /// The virtual CPU time of all processes that the node has had.
     pub(crate) cpu_ns: TimeNs,
+    pub(crate) clock_loop: crate::ClockLoop,
     /// Number of times that the node has been started.
     pub(crate) start_count: u32,
     /// Number of processes created since the node last started.

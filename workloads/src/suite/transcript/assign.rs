@@ -43,37 +43,47 @@ fn match_unordered(candidates: &[Candidates], contested: &[bool], assigned: &mut
         .filter(|entry| entry.is_unordered && !entry.lines.is_empty())
         .count();
 
+    let mut takers = vec![Vec::new(); contested.len()];
+    for (index, entry) in candidates.iter().enumerate() {
+        if entry.is_unordered {
+            for &line in &entry.lines {
+                takers[line].push(index);
+            }
+        }
+    }
+
+    let mut visited_from = vec![None; candidates.len()];
     let free = (0..contested.len()).filter(|line| !contested[*line]);
     let shared = (0..contested.len()).filter(|line| contested[*line]);
     for line in free.chain(shared) {
         if unmatched == 0 {
             return;
         }
-        let mut visited = vec![false; candidates.len()];
-        let is_matched = augment(line, candidates, assigned, &mut visited);
+        let is_matched = augment(line, line, &takers, assigned, &mut visited_from);
         if is_matched {
             unmatched -= 1;
         }
     }
 }
 
-/// Searches for an augmenting path from `line`, and reassigns the lines along it. Returns whether
-/// there is one.
+/// Continues the search for an augmenting path from `start` at `line`, and reassigns the lines along
+/// it. Returns whether there is one. `takers` has the expected lines that each line matches.
 fn augment(
+    start: usize,
     line: usize,
-    candidates: &[Candidates],
+    takers: &[Vec<usize>],
     assigned: &mut [Option<usize>],
-    visited: &mut [bool],
+    visited_from: &mut [Option<usize>],
 ) -> bool {
-    for (index, entry) in candidates.iter().enumerate() {
-        if !entry.is_unordered || visited[index] || entry.lines.binary_search(&line).is_err() {
+    for &index in &takers[line] {
+        if visited_from[index] == Some(start) {
             continue;
         }
-        visited[index] = true;
+        visited_from[index] = Some(start);
 
         let is_free = match assigned[index] {
             None => true,
-            Some(other) => augment(other, candidates, assigned, visited),
+            Some(other) => augment(start, other, takers, assigned, visited_from),
         };
         if is_free {
             assigned[index] = Some(line);
@@ -84,38 +94,37 @@ fn augment(
 }
 
 /// Assigns the ordered lines by a longest common subsequence with the lines that are not `taken`.
+/// Only the matching pairs are visited (Hunt and Szymanski, 1977).
 fn match_in_order(candidates: &[Candidates], taken: &[bool], assigned: &mut [Option<usize>]) {
-    let rows: Vec<usize> = (0..candidates.len())
-        .filter(|&row| !candidates[row].is_unordered)
-        .collect();
-    let columns: Vec<usize> = (0..taken.len()).filter(|line| !taken[*line]).collect();
-    let is_match =
-        |i: usize, j: usize| candidates[rows[i]].lines.binary_search(&columns[j]).is_ok();
-
-    // `best[i][j]` is the length of the longest common subsequence of `rows[i..]` and
-    // `columns[j..]`.
-    let mut best = vec![vec![0_u32; columns.len() + 1]; rows.len() + 1];
-    for i in (0..rows.len()).rev() {
-        for j in (0..columns.len()).rev() {
-            best[i][j] = best[i + 1][j].max(best[i][j + 1]);
-            if is_match(i, j) {
-                best[i][j] = best[i][j].max(1 + best[i + 1][j + 1]);
+    // `last_starts[k]` is the last line at which a subsequence of length `k + 1` can start.
+    let mut last_starts: Vec<usize> = Vec::new();
+    // For each expected line, its matches with the length of the subsequence that starts there.
+    let mut starts = vec![Vec::new(); candidates.len()];
+    for (row, entry) in candidates.iter().enumerate().rev() {
+        if entry.is_unordered {
+            continue;
+        }
+        for &line in entry.lines.iter().filter(|line| !taken[**line]) {
+            // An earlier line of this row has only changed entries that do not exceed this one.
+            let rest = last_starts.partition_point(|start| *start > line);
+            starts[row].push((line, rest + 1));
+            match last_starts.get_mut(rest) {
+                Some(start) => *start = line,
+                None => last_starts.push(line),
             }
         }
     }
 
-    // Follow the table to recover one such subsequence.
-    let mut i = 0;
-    let mut j = 0;
-    while i < rows.len() && j < columns.len() {
-        if is_match(i, j) && best[i][j] == 1 + best[i + 1][j + 1] {
-            assigned[rows[i]] = Some(columns[j]);
-            i += 1;
-            j += 1;
-        } else if best[i][j] == best[i][j + 1] {
-            j += 1;
-        } else {
-            i += 1;
+    let mut remaining = last_starts.len();
+    let mut first_free = 0;
+    for (row, matches) in starts.iter().enumerate() {
+        let next = matches
+            .iter()
+            .find(|&&(line, length)| line >= first_free && length >= remaining);
+        if let Some(&(line, _)) = next.filter(|_| remaining > 0) {
+            assigned[row] = Some(line);
+            first_free = line + 1;
+            remaining -= 1;
         }
     }
 }

@@ -1,5 +1,7 @@
 //! Checks a program's output against a transcript case.
 
+use std::collections::BTreeSet;
+
 use checker::Verdict;
 use checker::formatting::truncate;
 use serde::Serialize;
@@ -8,6 +10,7 @@ use super::assign::{Candidates, assign_lines};
 use super::dialogue::{describe_message, message_type};
 use super::difference::{Difference, differences};
 use super::expected::{ActualLine, ExpectedLine};
+use super::index::LineIndex;
 use super::nearest::find_nearest;
 use super::variables::{SearchLimitExceeded, greedy_bindings, search_bindings};
 use super::{Case, CountedLine, duplicates};
@@ -84,7 +87,8 @@ impl Case {
     }
 
     fn check_lines(&self, lines: &[ActualLine]) -> TranscriptResult {
-        let is_accepted = |bindings: &OwnedBindings| !self.assign(lines, bindings).contains(&None);
+        let index = LineIndex::new(lines);
+        let is_accepted = |bindings: &OwnedBindings| !self.assign(&index, bindings).contains(&None);
         let mut bindings = greedy_bindings(&self.expected, lines, self.strict);
         let mut is_undecided = false;
         if !is_accepted(&bindings) {
@@ -94,7 +98,7 @@ impl Case {
                 Err(SearchLimitExceeded) => is_undecided = true,
             }
         }
-        let missing = self.missing_lines(lines, &bindings);
+        let missing = self.missing_lines(&index, &bindings);
 
         let mut is_complete = missing.is_empty();
         let mut errors = Vec::new();
@@ -105,7 +109,7 @@ impl Case {
             .first()
             .map(|first| self.expected[first.line - 1].json());
         for counted in &self.counted {
-            let matches = self.matching_lines(&counted.line, lines, &bindings);
+            let matches = self.matching_lines(&counted.line, &index, &bindings);
             is_complete &= matches.len() >= *counted.times.start();
             if !counted.times.contains(&matches.len()) {
                 errors.push(describe_wrong_count(counted, &matches, lines));
@@ -150,40 +154,42 @@ impl Case {
     }
 
     /// Returns, for each expected line, the index of the actual line assigned to it.
-    fn assign(&self, lines: &[ActualLine], bindings: &OwnedBindings) -> Vec<Option<usize>> {
+    fn assign(&self, index: &LineIndex<'_>, bindings: &OwnedBindings) -> Vec<Option<usize>> {
         let mut candidates = Vec::new();
         for expected in &self.expected {
             candidates.push(Candidates {
                 is_unordered: self.any_order || (expected.is_response() && !self.strict),
-                lines: self.matching_lines(expected, lines, bindings),
+                lines: self.matching_lines(expected, index, bindings),
             });
         }
-        assign_lines(&candidates, lines.len())
+        assign_lines(&candidates, index.lines.len())
     }
 
-    /// Returns the indices of the `lines` that match `expected`.
+    /// Returns the indices of the lines that match `expected`.
     fn matching_lines(
         &self,
         expected: &ExpectedLine,
-        lines: &[ActualLine],
+        index: &LineIndex<'_>,
         bindings: &OwnedBindings,
     ) -> Vec<usize> {
-        (0..lines.len())
-            .filter(|&index| expected.matches(&lines[index], self.strict, bindings))
-            .collect()
+        let mut matches = index.candidates(expected);
+        matches.retain(|&line| expected.matches(&index.lines[line], self.strict, bindings));
+        matches
     }
 
-    fn missing_lines(&self, lines: &[ActualLine], bindings: &OwnedBindings) -> Vec<MissingLine> {
-        let assigned = self.assign(lines, bindings);
+    fn missing_lines(&self, output: &LineIndex<'_>, bindings: &OwnedBindings) -> Vec<MissingLine> {
+        let lines = output.lines;
+        let assigned = self.assign(output, bindings);
         let absent: Vec<usize> = (0..assigned.len())
             .filter(|&index| assigned[index].is_none())
             .collect();
         let absent_lines: Vec<&ExpectedLine> =
             absent.iter().map(|&index| &self.expected[index]).collect();
 
+        let used = BTreeSet::from_iter(assigned.into_iter().flatten());
         let mut unassigned = Vec::new();
         for (index, line) in lines.iter().enumerate() {
-            if !assigned.contains(&Some(index)) && !line.text.trim().is_empty() {
+            if !used.contains(&index) && !line.text.trim().is_empty() {
                 unassigned.push((index, line));
             }
         }

@@ -48,6 +48,24 @@ impl RequestKey {
     }
 }
 
+/// A list of keys, grouped by their `msg_id`.
+struct KeysById(BTreeMap<String, Vec<RequestKey>>);
+
+impl KeysById {
+    fn new(keys: impl Iterator<Item = RequestKey>) -> Self {
+        let mut groups: BTreeMap<String, Vec<RequestKey>> = BTreeMap::new();
+        for key in keys {
+            groups.entry(key.msg_id.clone()).or_default().push(key);
+        }
+        Self(groups)
+    }
+
+    fn count_matches(&self, key: &RequestKey) -> usize {
+        let group = self.0.get(&key.msg_id).into_iter().flatten();
+        group.filter(|other| other.matches(key)).count()
+    }
+}
+
 /// Returns an error message for the first duplicate response. A client uses only the first
 /// response, so a program must not pass by sending several guesses.
 pub(super) fn find_duplicate_response(case: &Case, lines: &[ActualLine]) -> Option<String> {
@@ -78,23 +96,19 @@ fn first_excess_response(case: &Case, lines: &[ActualLine]) -> Option<usize> {
         }
     }
 
-    let requests: Vec<RequestKey> = case
+    let requests = case
         .input
         .iter()
         .filter_map(|line| serde_json::from_str::<Value>(line).ok())
-        .filter_map(|message| RequestKey::of_request(&message))
-        .collect();
-    let expected: Vec<RequestKey> = case
-        .expected
-        .iter()
-        .filter_map(ExpectedLine::json)
-        .filter_map(RequestKey::of_response)
-        .collect();
+        .filter_map(|message| RequestKey::of_request(&message));
+    let requests = KeysById::new(requests);
+    let expected = case.expected.iter().filter_map(ExpectedLine::json);
+    let expected = KeysById::new(expected.filter_map(RequestKey::of_response));
 
     let mut excess = Vec::new();
     for (key, indices) in &responses {
-        let request_count = requests.iter().filter(|other| other.matches(key)).count();
-        let expected_count = expected.iter().filter(|other| other.matches(key)).count();
+        let request_count = requests.count_matches(key);
+        let expected_count = expected.count_matches(key);
         let allowed = request_count.max(expected_count);
         if request_count > 0 && indices.len() > allowed {
             excess.push(indices[allowed]);

@@ -10,6 +10,7 @@ mod dialogue;
 mod difference;
 mod duplicates;
 mod expected;
+mod index;
 mod nearest;
 mod raw;
 mod render;

@@ -7,8 +7,10 @@ use super::difference::differences;
 use super::expected::{ActualLine, ExpectedLine, message_body, response_key};
 use crate::syntax::pattern::OwnedBindings;
 
-/// Maximum number of output lines that are considered, which bounds the cost of the search.
+/// Maximum numbers of output lines and of missing lines that are considered, which bound the cost of
+/// the search.
 const MAX_LINES: usize = 500;
+const MAX_MISSING_LINES: usize = 50;
 
 /// Maximum number of characters of a line that are compared as text. Edit distance takes time
 /// proportional to the product of the lengths.
@@ -32,7 +34,7 @@ pub(super) fn find_nearest(
     strict: bool,
 ) -> Vec<Option<usize>> {
     let mut pairs = Vec::new();
-    for (missing_index, expected) in missing.iter().enumerate() {
+    for (missing_index, expected) in missing.iter().enumerate().take(MAX_MISSING_LINES) {
         for &(line, actual) in unassigned.iter().take(MAX_LINES) {
             if let Some(distance) = distance(expected, actual, strict) {
                 pairs.push((distance, missing_index, line));

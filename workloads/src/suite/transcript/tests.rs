@@ -149,3 +149,22 @@ fn misspelled_forbidden_type_is_unknown() {
         assert_eq!(case.check(&[line]).verdict, Verdict::Unknown);
     }
 }
+
+#[test]
+fn each_response_of_a_long_transcript_is_compared_with_one_line() {
+    let lines: Vec<String> = (0..3000)
+        .map(|id| format!(r#"{{"type":"add_ok","in_reply_to":{id}}}"#))
+        .collect();
+    let case = case("", &lines.join("\n"), "").expect("the case is valid");
+    let actual: Vec<_> = lines
+        .iter()
+        .map(|line| expected::ActualLine::new(line))
+        .collect();
+
+    let index = index::LineIndex::new(&actual);
+
+    for (position, line) in case.expected.iter().enumerate() {
+        assert_eq!(index.candidates(line), [position]);
+    }
+    assert_eq!(case.check(&lines).verdict, Verdict::Valid);
+}

@@ -167,7 +167,7 @@ pub(super) fn greedy_bindings(
 pub(super) struct SearchLimitExceeded;
 
 /// Searches by backtracking for variable bindings that satisfy `is_accepted`. Returns `None` if
-/// there are none.
+/// there are none, or no variables.
 ///
 /// # Errors
 ///
@@ -178,6 +178,14 @@ pub(super) fn search_bindings(
     strict: bool,
     is_accepted: impl Fn(&OwnedBindings) -> bool,
 ) -> Result<Option<OwnedBindings>, SearchLimitExceeded> {
+    let with_variables: Vec<&ExpectedLine> = expected
+        .iter()
+        .filter(|line| !line.variables().is_empty())
+        .collect();
+    if with_variables.is_empty() {
+        return Ok(None);
+    }
+
     let unbound = OwnedBindings::default();
     for line in expected {
         let has_match = lines
@@ -188,10 +196,6 @@ pub(super) fn search_bindings(
         }
     }
 
-    let with_variables: Vec<&ExpectedLine> = expected
-        .iter()
-        .filter(|line| !line.variables().is_empty())
-        .collect();
     let mut stack = vec![(0, unbound)];
     for _ in 0..MAX_SEARCH_STEPS {
         let Some((depth, bindings)) = stack.pop() else {

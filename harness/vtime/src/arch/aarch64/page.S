@@ -20,6 +20,7 @@
 .set STEP_NS, 1000
 .set LOOP_STEP_NS, 256
 .set LOOP_MONOTONIC_NS, 128
+.set TIMER_SLACK_NS, 50000
 .set FREE_READS, 900
 .set MONOTONIC, 1
 .set SECOND_NS, 1000000000
@@ -310,6 +311,13 @@ select:
 // sched_yield and zero-length sleeps. Traps if another thread of the process is runnable.
 sleep:
     trap_unless_no_time x0
+nap:
+    ldrb w9, [x16, #OTHERS]
+    cbnz w9, trap
+    count_call
+    mov x0, #0
+    mov x10, #TIMER_SLACK_NS
+    b charge
 give_way:
     ldrb w9, [x16, #OTHERS]
     cbnz w9, trap
@@ -336,6 +344,10 @@ sleep_until:
     ldr x10, [x16, #LOCAL]
     cmp x9, x10
     b.gt trap
+    mov x11, #TIMER_SLACK_NS
+    add x9, x9, x11
+    cmp x9, x10
+    b.gt nap
     b give_way
 
 // read(w0: descriptor, ..): handles regular files, and pipes, sockets and eventfds that are readable

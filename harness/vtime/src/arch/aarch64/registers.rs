@@ -160,6 +160,11 @@ impl Registers {
         self.general.sp
     }
 
+    /// Returns `x29`.
+    pub(crate) fn frame_pointer(&self) -> u64 {
+        self.general.regs[29]
+    }
+
     /// Sets `sp`.
     pub(crate) fn set_stack_pointer(&mut self, address: u64) {
         self.general.sp = address;

@@ -146,6 +146,7 @@ free_call:
 # clobbers (rax, rcx, r11) change. The caller's 128-byte red zone below rsp is never written.
 
 .set LOOK_NS, 1000
+.set TIMER_SLACK_NS, 50000
 .set LOOKS_A_DOUBLING, 3                # log2 of the empty polls per cost doubling
 .set MOST_DOUBLINGS, 7
 
@@ -329,6 +330,13 @@ sleep:
     mov rcx, [rdi]
     or rcx, [rdi + 8]
     jnz trap
+nap:
+    cmp byte ptr [OTHERS], 0
+    jne trap
+    count_call
+    add qword ptr [LOCAL], TIMER_SLACK_NS
+    xor eax, eax
+    jmp [r11 + 8]
 yield:
     cmp byte ptr [OTHERS], 0
     jne trap
@@ -344,7 +352,7 @@ sleep_until:
     mov rcx, [rdx]
     or rcx, [rdx + 8]
     jnz trap
-    jmp yield
+    jmp nap
 1:  cmp edi, 11
     ja trap
     cmp edi, 2
@@ -363,6 +371,9 @@ sleep_until:
     mov eax, CLOCK_NANOSLEEP
     cmp rcx, [LOCAL]
     jg trap
+    add rcx, TIMER_SLACK_NS
+    cmp rcx, [LOCAL]
+    jg nap
     jmp yield
 
 # read(edi: descriptor, ..): handles regular files, and pipes, sockets and eventfds that are readable

@@ -147,6 +147,11 @@ impl Registers {
         self.0.rsp
     }
 
+    /// Returns `rbp`.
+    pub(crate) fn frame_pointer(&self) -> u64 {
+        self.0.rbp
+    }
+
     /// Sets `rsp`.
     pub(crate) fn set_stack_pointer(&mut self, address: u64) {
         self.0.rsp = address;

@@ -2,6 +2,7 @@
 
 use super::{Syscall, SyscallAction, fail_with};
 use crate::command::TimeNs;
+use crate::model::clock::TIMER_SLACK_NS;
 use crate::tracer::state::{ThreadId, WaitReason};
 use crate::tracer::{World, go_runtime};
 
@@ -36,13 +37,23 @@ pub(super) fn sched_yield(world: &mut World, call: &Syscall) -> SyscallAction {
     yield_now(world, call.thread)
 }
 
-/// Sleeps until `deadline_ns`, or just yields if the deadline has already been reached.
+/// Sleeps until `deadline_ns`. Because of the timer slack, Linux also sleeps if that has just passed.
 fn sleep_until(world: &mut World, id: ThreadId, deadline_ns: TimeNs) -> SyscallAction {
-    if deadline_ns <= world.thread_process(id).local_ns {
-        yield_now(world, id)
-    } else {
-        SyscallAction::Block(WaitReason::Sleep, Some(deadline_ns))
+    let now_ns = world.thread_process(id).local_ns;
+    if deadline_ns > now_ns {
+        return SyscallAction::Block(WaitReason::Sleep, Some(deadline_ns));
     }
+    if deadline_ns + TIMER_SLACK_NS <= now_ns {
+        return yield_now(world, id);
+    }
+
+    world.thread_process_mut(id).has_yielded = true;
+    if world.has_ready_sibling(id) {
+        return SyscallAction::Block(WaitReason::Sleep, Some(now_ns + 1));
+    }
+    // The clock page does the same.
+    world.charge_time(id, TIMER_SLACK_NS);
+    SyscallAction::Return(0)
 }
 
 /// Yields and charges virtual time, so that threads that only yield still advance the clock.
