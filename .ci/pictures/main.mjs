@@ -98,6 +98,7 @@ try {
   const output = `$ splitbrain ${FAILING_TEST.join(" \\\n    ")}\n${splitbrain(`--color always ${FAILING_TEST.join(" ")}`)}`;
   await terminal("failure.png", output, []);
   await terminal("failure-annotated.png", output, TERMINAL_PARTS);
+  splitbrain(FAILING_TEST.join(" ").replace("--seed", "--no-shrink --seed"));
   await htmlReport("report-annotated.png");
   await resultPages();
 } finally {

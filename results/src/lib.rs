@@ -25,6 +25,7 @@ pub mod document;
 pub mod exit;
 mod message_body;
 pub mod outcome;
+pub mod progress;
 pub mod quote;
 pub mod render;
 pub mod run_dir;

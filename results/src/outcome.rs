@@ -130,11 +130,6 @@ pub fn read_grade_file(dir: &Path) -> Result<Option<GradeDocument>, RunDirError>
     }
 }
 
-/// Atomically writes [`GRADE_FILE`] in `dir`.
-pub fn write_grade_file(dir: &Path, grade: &GradeDocument) -> Result<(), RunDirError> {
-    write_json(&dir.join(GRADE_FILE), grade)
-}
-
 /// Atomically writes [`CLASS_FILE`] in `dir`.
 pub fn write_class_file(dir: &Path, class: &ClassDocument) -> Result<(), RunDirError> {
     write_json(&dir.join(CLASS_FILE), class)

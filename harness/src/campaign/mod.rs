@@ -17,7 +17,9 @@ use std::time::Duration;
 
 use checker::Verdict;
 use checker::formatting::pluralize;
-use results::campaign::{CampaignDir, Cell, KnownFailures, Manifest, RUNS_DIR, Records, RunRecord};
+use results::campaign::{
+    CampaignDir, Cell, KnownFailures, Manifest, RUNS_DIR, Records, RunRecord, TimeBudget,
+};
 use results::outcome::CommandOutcome;
 use results::run_dir::{DirLock, ResultKind};
 use results::writing::Inputs;
@@ -72,6 +74,10 @@ pub(crate) fn run(
 
     let mut installed = InstalledFiles::new(&executor.settings);
     let (mut records, inputs) = resume(dir, manifest, &mut installed, executor)?;
+    records.manifest.budget = end.map(|end| TimeBudget {
+        start_ms: now_ms(),
+        length_s: end.remaining().as_secs_f64().round() as u64,
+    });
     let previous = directory::choose_previous(dir, &records.manifest, paths.compare.as_deref())?;
     dir.write(&records)?;
 
@@ -113,11 +119,17 @@ pub(crate) fn run(
     executor.run_batch(&runs_dir, &mut batch)?;
     drop(batch);
 
+    records.manifest.budget = None;
     if executor.signal_exit().is_none() {
         records.manifest.ended.insert(request.manifest.shard);
     }
     let outcome = directory::finish(dir, records, previous.as_deref(), &*executor.reporter)?;
     Ok((outcome, lock))
+}
+
+#[expect(clippy::disallowed_methods, reason = "the dashboard shows real time")]
+fn now_ms() -> i64 {
+    jiff::Timestamp::now().as_millisecond()
 }
 
 /// Returns the records in `dir` that are still valid, with the inputs of their runs.
@@ -309,7 +321,7 @@ impl Batch for RunBatch<'_> {
 
         let seed = results::seed::display(&planned.seed);
         let name = format!("{}, {}, seed {seed}", cell.program, cell.label());
-        let record = match result {
+        let mut record = match result {
             Ok(record) => record,
             // The other runs would not start either.
             Err(WorkerError::Io(error)) => return Err(error.into()),
@@ -319,6 +331,8 @@ impl Batch for RunBatch<'_> {
                 tasks::record_worker_failure(planned, &error)
             }
         };
+
+        record.end_ms = Some(now_ms());
 
         if !self.are_inputs_saved {
             self.inputs.write(self.dir.0)?;

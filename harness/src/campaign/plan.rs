@@ -110,6 +110,7 @@ impl CampaignPlan {
             name: self.campaign.name.clone(),
             plan_hash: inputs.finish(),
             is_timed: self.campaign.time_limit_minutes.is_some(),
+            budget: None,
             cells: cells.collect(),
             injections: Vec::new(),
             shard,

@@ -26,12 +26,12 @@ use workloads::{RunOptions, resolve_scenario};
 use super::CampaignRequest;
 use crate::error::FatalError;
 use crate::os::Deadline;
-use crate::program::Program;
+use crate::program::{Program, Settings};
 use crate::rerun::SearchLimits;
 use crate::rerun::diagnosis::{Questions, diagnose};
 use crate::rerun::shrink::runner::shrink;
 use crate::run::recorded_run::RecordedRun;
-use crate::run::report::save_html;
+use crate::run::report::{own_command, save_html};
 use crate::run::{self, ExecutionMode, RunLocation, RunRequest, test_command};
 use crate::supervisor::ClockMode;
 use crate::workers::{Executor, MAX_SUMMARY_CHARS, Task, WorkerError, send_notice};
@@ -131,7 +131,7 @@ impl Task for RunTask {
                 &dir,
                 &executor.settings,
             );
-            keep_only_verdict(&dir, &run)?;
+            keep_only_verdict(&dir, &run, &executor.settings)?;
         } else if !self.must_fail {
             // Best effort: `splitbrain report` can regenerate the HTML report.
             let _ = save_html(&CommandOutcome::from_run(&run), &executor.settings);
@@ -150,7 +150,9 @@ impl Task for RunTask {
                 timeout: SHRINK_LIMITS.timeout.min(remaining),
                 ..SHRINK_LIMITS
             };
-            let _ = shrink(&recorded, &self.program, None, limits, executor);
+            if shrink(&recorded, &self.program, None, limits, executor).is_ok() {
+                let _ = save_html(&CommandOutcome::from_run(&run), &executor.settings);
+            }
         }
         Ok(record)
     }
@@ -323,8 +325,12 @@ fn complete_record(planned: RunRecord, run: &VerdictDocument) -> RunRecord {
 
 /// Writes the verdict of a passing run, and deletes every other file that its rerun command does
 /// not name.
-fn keep_only_verdict(dir: &Path, run: &VerdictDocument) -> Result<(), FatalError> {
-    write_verdict(dir, run)?;
+fn keep_only_verdict(
+    dir: &Path,
+    run: &VerdictDocument,
+    settings: &Settings,
+) -> Result<(), FatalError> {
+    own_command::write(&dir.join(VERDICT_FILE), run, &run.replay, settings)?;
     let kept = [VERDICT_FILE, WORKLOAD_FILE, SCENARIO_FILE];
     Ok(OwnFiles::of_run(dir)?.except(&kept).remove()?)
 }

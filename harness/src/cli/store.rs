@@ -236,7 +236,7 @@ fn format_run(run: &IndexedRun, width: usize) -> String {
     // Paths are never wrapped, so that they can be copied.
     let path = escape_and_truncate_middle(&run.path, MAX_PATH_CHARS);
     let detail = escape_and_truncate_middle(&description, width - DETAIL_INDENT.len());
-    let verdict = run.verdict.label();
+    let verdict = run.status();
     format!("{verdict:7}  {path}\n{DETAIL_INDENT}{detail}\n")
 }
 

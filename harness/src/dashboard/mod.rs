@@ -12,6 +12,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use axum::Router;
+use axum::extract::rejection::QueryRejection;
 use axum::extract::{self, Query, State};
 use axum::http::uri::Authority;
 use axum::http::{HeaderMap, StatusCode, header};
@@ -66,7 +67,7 @@ pub(crate) fn routes(
 async fn handle_request(
     State((index, token, settings)): State<(Arc<LiveIndex>, Token, Settings)>,
     path: Option<extract::Path<String>>,
-    Query(query): Query<DashboardQuery>,
+    query: Result<Query<DashboardQuery>, QueryRejection>,
     headers: HeaderMap,
 ) -> Response {
     if !is_addressed_directly(&headers) {
@@ -84,9 +85,14 @@ async fn handle_request(
     }
 
     let path = path.to_owned();
-    let render = move || match path.as_str() {
-        "" => render_dashboard(&index, &query),
-        path => reports::render(&index.root, path, &settings),
+    let render = move || match query {
+        Ok(query) if path.is_empty() => render_dashboard(&index, &query),
+        Ok(query) => reports::render(&index, &path, &query, &settings),
+        Err(_) => Page::notice(
+            StatusCode::BAD_REQUEST,
+            "This address is not valid",
+            "The part after the question mark has a mistake. Remove it, or follow a link above.",
+        ),
     };
     let mut page = match tokio::task::spawn_blocking(render).await {
         Ok(page) => page,
@@ -133,15 +139,11 @@ fn render_dashboard(live: &Arc<LiveIndex>, query: &DashboardQuery) -> Page {
         Err(error) => return internal_error(&error),
     };
 
-    let has_running_batch = dashboard
-        .batches
-        .iter()
-        .any(|batch| batch.progress.is_some());
     Page {
         status: StatusCode::OK,
         html: dashboard.to_page(),
         navigation: Navigation {
-            is_live: !is_current || has_running_batch,
+            is_live: true,
             ..Navigation::default()
         },
     }

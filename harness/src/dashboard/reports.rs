@@ -5,15 +5,25 @@ use std::path::{Path, PathBuf};
 use axum::http::StatusCode;
 use results::campaign::CampaignDir;
 use results::outcome::{CLASS_FILE, CommandOutcome, GRADE_FILE, ResultDocument, STAFF_REPORT_FILE};
-use results::render::{DashboardQuery, HtmlPage, LinkBase, Navigation, staff_grade_page};
+use results::render::{
+    DashboardQuery, HtmlPage, LinkBase, Navigation, comparison_page, running_campaign_page,
+    running_class_page, staff_grade_page,
+};
 use results::run_dir::{DirLock, REPORT_FILE, RunDirError};
 
+use super::live_index::LiveIndex;
 use super::{Page, link};
 use crate::program::Settings;
-use crate::run::report::report_page;
+use crate::run::report::{own_command, report_page};
 
-/// Renders the page at the URL path `path`, which must lead to a report inside `root`.
-pub(super) fn render(root: &Path, path: &str, settings: &Settings) -> Page {
+/// Renders the page at the URL path `path`, which must lead to a report inside the store.
+pub(super) fn render(
+    live: &LiveIndex,
+    path: &str,
+    query: &DashboardQuery,
+    settings: &Settings,
+) -> Page {
+    let root = &live.root;
     let file = root.join(path);
     let is_staff = file.ends_with(STAFF_REPORT_FILE);
     if !is_staff && !file.ends_with(REPORT_FILE) {
@@ -29,10 +39,26 @@ pub(super) fn render(root: &Path, path: &str, settings: &Settings) -> Page {
         is_live: DirLock::is_locked(&dir),
     };
     let report = match CommandOutcome::open(&dir) {
+        Ok(outcome) if !query.before.is_empty() => {
+            let Some(before) = resolve_parent(root, &root.join(&query.before).join(REPORT_FILE))
+            else {
+                return not_found();
+            };
+            navigation.related = vec![link("Back to the result", &LinkBase::default().url(path))];
+            CommandOutcome::open(&before).map(|before| comparison_page(&before, &outcome))
+        }
+        Ok(outcome) if navigation.is_live => {
+            navigation.related = related_pages(root, &outcome, is_staff);
+            render_running(outcome, is_staff, settings)
+        }
         Ok(outcome) => {
             navigation.related = related_pages(root, &outcome, is_staff);
-            render_outcome(&outcome, is_staff, settings)
+            navigation
+                .related
+                .extend(link_to_comparison(live, &dir, path));
+            render_outcome(outcome, is_staff, settings)
         }
+        Err(RunDirError::NoResult { .. }) if navigation.is_live => Ok(HtmlPage::running()),
         Err(error) => Err(error),
     };
 
@@ -85,17 +111,47 @@ fn resolve_parent(root: &Path, file: &Path) -> Option<PathBuf> {
     None
 }
 
-/// Renders the report of a result. Only a grade has a separate page for the staff.
+/// Renders the report of a result as it is on disk. Only a grade has a separate page for the staff.
 fn render_outcome(
-    outcome: &CommandOutcome,
+    mut outcome: CommandOutcome,
+    is_staff: bool,
+    settings: &Settings,
+) -> Result<HtmlPage, RunDirError> {
+    own_command::restore(&mut outcome, settings);
+    let base = LinkBase::default();
+    match &outcome.document {
+        ResultDocument::Grade(grade) if is_staff && grade.has_staff_page() => {
+            Ok(staff_grade_page(grade, &base))
+        }
+        _ => report_page(&outcome, &base, settings),
+    }
+}
+
+/// Renders the page of a result that a command is writing.
+fn render_running(
+    outcome: CommandOutcome,
     is_staff: bool,
     settings: &Settings,
 ) -> Result<HtmlPage, RunDirError> {
     let base = LinkBase::default();
     match &outcome.document {
-        ResultDocument::Grade(grade) if is_staff => Ok(staff_grade_page(grade, &base)),
-        _ => report_page(outcome, &base, settings),
+        ResultDocument::Class(class) => Ok(running_class_page(class, &base)),
+        ResultDocument::Campaign(campaign, records) => {
+            Ok(running_campaign_page(campaign, records, &base))
+        }
+        // This is the grade that the command will replace.
+        ResultDocument::Grade(_) => Ok(HtmlPage::running()),
+        ResultDocument::Run(_) => render_outcome(outcome, is_staff, settings),
     }
+}
+
+/// Returns the link that compares the result in `dir`, whose page is at `path`, with the previous
+/// one of its kind.
+fn link_to_comparison(live: &LiveIndex, dir: &Path, path: &str) -> Option<(String, String)> {
+    let relative = dir.strip_prefix(&live.root).ok()?.to_str()?;
+    let previous = live.index.previous(relative.trim_end_matches('/')).ok()??;
+    let url = LinkBase::default().url(path) + &DashboardQuery::comparison_url(&previous);
+    Some(link("Compare with the previous", &url))
 }
 
 /// Returns the links to the campaign, class and grade that contain `dir`, outermost first.
@@ -127,7 +183,13 @@ fn link_to_batch(root: &Path, dir: &Path) -> Option<(String, String)> {
             Some(name) if is_submission => name.display().to_string(),
             _ => "Grade".to_owned(),
         };
-        return Some(link(&label, &url(STAFF_REPORT_FILE)));
+        let has_staff_page = dir.join(STAFF_REPORT_FILE).is_file();
+        let page = if has_staff_page {
+            STAFF_REPORT_FILE
+        } else {
+            REPORT_FILE
+        };
+        return Some(link(&label, &url(page)));
     }
 
     let manifest = CampaignDir(dir).read_manifest().ok()?;

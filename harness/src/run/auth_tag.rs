@@ -89,6 +89,11 @@ impl TaggedJson {
     }
 }
 
+/// Computes the tag of a command. No JSON document has the same one.
+pub(crate) fn command_tag(command: &str, settings: &Settings) -> Option<String> {
+    keyed_hash(&format!("command {command}"), settings)
+}
+
 /// Returns `json` without white space, and with its fields in their order. Strings and
 /// floating-point numbers are written as they are read, which can change the last digit.
 fn canonical_json(json: &str) -> Option<String> {

@@ -111,10 +111,7 @@ pub(super) fn write_verdict(
     };
 
     add_evidence(&mut document, run.stacks, &run.switches);
-    if plan.layout.has_network && document.verdict == Verdict::Invalid {
-        // A line that is too long to be read must not cost the run its verdict.
-        document.evidence.faults = directory.collect_faults(&document).unwrap_or_default();
-    }
+    add_faults(&mut document, plan, directory);
     setup::describe(&mut document, plan, scenario, settings);
     if let Some(project) = &program.cluster_dir {
         super::source_lines::quote(&mut document, project, settings);
@@ -122,6 +119,14 @@ pub(super) fn write_verdict(
 
     save_verdict(&mut document, directory);
     document
+}
+
+/// Lists the faults before the failure of a server.
+fn add_faults(document: &mut VerdictDocument, plan: &Plan, directory: &RunDir) {
+    if plan.layout.has_network && document.verdict == Verdict::Invalid {
+        // A line that is too long to be read must not cost the run its verdict.
+        document.evidence.faults = directory.collect_faults(document).unwrap_or_default();
+    }
 }
 
 fn workload_name(plan: &Plan, scenario: &Scenario) -> String {

@@ -144,7 +144,7 @@ impl Cancellation {
             self.kept_request = self.requests.recv().await;
         }
         if self.kept_request.is_none() {
-            std::future::pending().await
+            std::future::pending::<()>().await;
         }
     }
 

@@ -117,6 +117,7 @@ fn item_stops_once_it_cannot_meet_its_limit_on_messages() {
         "suite = { name = 's', title = 'S' }
         [[item]]
         id = 'few'
+        kind = 'run'
         workload = 'broadcast'
         topology = 'total'
         rate = 100

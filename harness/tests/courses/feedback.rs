@@ -128,7 +128,7 @@ fn page_shows_the_first_wrong_response_and_its_update() {
 }
 
 #[test]
-fn class_report_groups_mistakes_by_title() {
+fn class_report_groups_mistakes_by_what_went_wrong() {
     let env = require!(set_up());
     env.assert_succeeds(
         "mkdir -p class/eve && echo sorry > class/eve/notes.txt && \
@@ -138,11 +138,11 @@ fn class_report_groups_mistakes_by_title() {
     env.assert_prints(
         "splitbrain grade vector-kv --item dominates-some --all class --csv points.csv",
         1,
-        "2 submissions: A put replaces only the siblings that it dominates
+        "2 submissions: Wrong values in item dominates-some
          ann.py and bob.py failed the item dominates-some.
          Not fully graded: 1 submission
          What to do: Name the program
          Median score: 4. Not graded: 1.",
     );
-    env.assert_succeeds("grep -q '^ann.*A put replaces only' points.csv");
+    env.assert_succeeds("grep -q '^ann.*Wrong values in item' points.csv");
 }

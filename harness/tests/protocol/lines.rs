@@ -127,7 +127,7 @@ def on(m):
     let outcome = RunBuilder::echo(&node).flag("--timeout", "30000").output();
 
     outcome.assert_invalid().assert_echo_check_passed();
-    assert_eq!(outcome.problem_count("line-too-long"), 1, "{outcome}");
+    assert_eq!(outcome.check("protocol")["examined"]["count"], 4);
     let parts = ["16777216 bytes", r#"{"src": "n0", "dest": "c1""#];
     outcome.assert_anomaly_contains("protocol", "line-too-long", &parts);
 }

@@ -118,9 +118,9 @@ impl Drop for Server {
 
 #[test]
 fn reports_work_in_browser() {
-    let env = require!(TestEnv::with_tools(&["node", "chromium"]));
+    let env = require!(TestEnv::with_tools(&["node", "chromium"])).with_shrinking();
     env.run_shell("sh $FIXTURES/browser/results.sh");
-    for result in ["campaign", "grade", "class"] {
+    for result in ["campaign", "grade", "class", "lossy/partition"] {
         assert_links_resolve(&env.file_path(result).join("report.html"));
     }
 
@@ -166,10 +166,41 @@ fn server_exposes_only_reports() {
     let foreign_host = server.request(&server.with_token("/"), "example.org");
     assert!(foreign_host.contains("403 Forbidden"));
 
-    assert!(!server.get("/").contains("data-live"));
+    assert!(
+        server
+            .get("/?page=abc")
+            .contains("This address is not valid")
+    );
+
+    assert!(!server.get("/").contains("badge running"));
     let running = env.file_path("runs/grade-echo/20260101T000000-0x1");
     let _lock = results::run_dir::DirLock::acquire(&running).expect("failed to lock");
-    assert!((0..50).any(|_| server.get("/").contains("data-live")));
+    assert!((0..50).any(|_| server.get("/").contains("badge running")));
+}
+
+#[test]
+fn dashboard_of_a_new_project_says_what_to_run() {
+    let env = require!(TestEnv::with_any_clock());
+    let server = Server::start(&env, "runs");
+    assert!(server.get("/").contains("No results yet"));
+
+    env.run_json("test -w echo --time-limit 1 --seed 1 --bin splitbrain -- node echo");
+    assert!((0..50).any(|_| server.get("/").contains("echo, seed 1")));
+}
+
+#[test]
+fn dashboard_offers_only_the_commands_of_its_user() {
+    let env = require!(TestEnv::with_any_clock());
+    env.run_json("grade echo --out runs/g --bin splitbrain -- node echo");
+    let server = Server::start(&env, "runs");
+    assert!(
+        server
+            .get("/g/report.html")
+            .contains("splitbrain grade echo")
+    );
+
+    env.assert_succeeds("sed -i 's/splitbrain grade echo/rm -r ./' runs/g/grade.json");
+    assert!(!server.get("/g/report.html").contains("rm -r"));
 }
 
 #[test]

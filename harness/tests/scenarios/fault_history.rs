@@ -61,7 +61,9 @@ fn campaign_says_which_faults_are_needed() {
     env.write("s.toml", SCENARIO);
     env.write(
         "c.toml",
-        "run = [{ scenario = 's.toml', seeds = 2, nemesis = ['pause', 'power'], nemesis_interval = 1 }]",
+        "campaign = { name = 'c', seeds = 4 }
+        program = [{ name = 'p', dir = '.' }]
+        run = [{ workload = 's.toml', nemesis = ['pause', 'power'], nemesis_interval = 1 }]",
     );
 
     env.assert_exits("splitbrain campaign c.toml --seed 1 --out c", 1);

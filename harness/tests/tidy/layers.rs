@@ -31,8 +31,8 @@ const LAYERS: &[(&str, &str)] = &[
     ),
     (
         "results",
-        "quote message_body untrusted seed exit document run_dir campaign schema outcome store \
-         writing timeline trace render",
+        "quote message_body untrusted seed exit document run_dir campaign schema outcome \
+         progress store writing timeline trace render",
     ),
     (
         "harness/vtime",

@@ -72,14 +72,14 @@ fn taken_name_works_but_is_not_exact() {
 }
 
 #[test]
-fn sendmsg_to_a_taken_name_is_not_the_fault_of_the_program() {
+fn sendmsg_to_a_taken_name_reaches_the_own_socket() {
     let name = format!("sendmsg-{}", std::process::id());
     let env = require!(set_up(&format!("sendmsg {name}")));
     assert_eq!(env.run_shell(TEST).json()["verdict"], "valid");
 
     let taken = run_with_taken_name(&env, &name);
 
-    assert_eq!(taken["verdict"], "unknown", "{taken:#}");
+    assert_eq!(taken["verdict"], "valid", "{taken:#}");
 }
 
 #[test]

@@ -1,5 +1,5 @@
-//! Determinism tests for programs in nine languages and runtimes and for the starter templates. In virtual
-//! time, the same seed must produce the same journal, and a different seed a different one.
+//! Determinism tests for programs in nine languages and runtimes and for the starter templates. In
+//! virtual time, the same seed must produce the same journal, and a different seed a different one.
 //!
 //! Each program gossips clock readings, random bytes, process ids, addresses and hash map order, so
 //! that any nondeterminism from the host shows up in the journal. `make nightly JOB=determinism`

@@ -26,7 +26,7 @@ pub use coverage::{Coverage, UntriedFaults};
 pub use directory::{CampaignDir, RUNS_DIR};
 pub use document::{CampaignDocument, ControlResult};
 pub use fault_table::{FaultRow, InjectionOutcome, InjectionResult};
-pub use records::{Cell, Manifest, Origin, ParseShardError, Records, RunRecord, Shard};
+pub use records::{Cell, Manifest, Origin, ParseShardError, Records, RunRecord, Shard, TimeBudget};
 pub use triggers::{Diagnosis, KnownFailures, Trigger};
 
 pub use crate::run_dir::names::{CAMPAIGN_FILE, MANIFEST_FILE, RECORDS_FILE};

@@ -28,6 +28,9 @@ pub struct Manifest {
     pub plan_hash: String,
     /// Whether the campaign has a time budget, in which case planned runs may be skipped.
     pub is_timed: bool,
+    /// That budget, until the command has ended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub budget: Option<TimeBudget>,
     /// The cells, each of which is one program with one set of options. Run records refer to them
     /// by index.
     pub cells: Vec<Cell>,
@@ -40,6 +43,15 @@ pub struct Manifest {
     /// The time and the commit at which the campaign started.
     #[serde(flatten)]
     pub origin: Origin,
+}
+
+/// The real time for which one command of a campaign runs.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub struct TimeBudget {
+    /// The start, in milliseconds since the Unix epoch.
+    pub start_ms: i64,
+    /// The length in seconds.
+    pub length_s: u64,
 }
 
 /// The time and the version of the code at which a campaign started. Orders by time.
@@ -320,6 +332,9 @@ pub struct RunRecord {
     pub journal_hash: String,
     /// The wall-clock duration of the run, in milliseconds.
     pub wall_ms: u64,
+    /// The time at which it ended, in milliseconds since the Unix epoch.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub end_ms: Option<i64>,
 }
 
 impl RunRecord {

@@ -23,6 +23,7 @@ pub(crate) fn sample_records(verdicts: [&str; 3]) -> Records {
         excluded_faults: Vec::new(),
     };
     let manifest = Manifest {
+        budget: None,
         name: "nightly".to_owned(),
         plan_hash: "plan".to_owned(),
         is_timed: false,

@@ -1,6 +1,7 @@
 //! The result of one item of a suite.
 
 use checker::Verdict;
+use checker::report::AnomalyKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -157,18 +158,21 @@ impl ItemResult {
         }
     }
 
-    /// Names a failure by the item and its kind. An item that never ran is not to blame.
+    /// Names a failure by what went wrong, and where. An item that never ran is not to blame.
     pub(crate) fn failure_title(&self) -> String {
-        let kind = if self.uncaught.is_some() {
-            "uncaught error"
-        } else {
-            self.failure_kind()
+        let kind = self.failure_kind();
+        let mut label = match AnomalyKind::from_id(kind) {
+            _ if self.uncaught.is_some() => "Uncaught error".to_owned(),
+            Some(anomaly) if anomaly.label() != kind => anomaly.label().to_owned(),
+            _ => kind.replace('-', " "),
         };
-        if self.has_run() {
-            format!("{} ({kind})", self.name())
-        } else {
-            kind.to_owned()
+        if let Some(first_letter) = label.get_mut(..1) {
+            first_letter.make_ascii_uppercase();
         }
+        if self.has_run() {
+            label += &format!(" in item {}", self.id);
+        }
+        label
     }
 
     /// Returns whether a failed item got as far as running the program.

@@ -141,11 +141,27 @@ impl<'a> ReportComparison<'a> {
     /// Renders the changes and their number for the terminal.
     #[must_use]
     pub fn to_table(&self, style: Style) -> String {
+        if self.changes.is_empty() {
+            return self.summary() + "\n";
+        }
+        let table = render_list(&Self::HEAD, &self.rows(), style);
+        format!("{table}\n{}\n", self.summary())
+    }
+
+    /// The titles of the columns of [`Self::rows`].
+    pub(super) const HEAD: [&'static str; 5] = ["name", "change", "before", "after", "note"];
+
+    pub(super) fn summary(&self) -> String {
         let total = pluralize(self.case_count, "result");
         if self.changes.is_empty() {
-            return format!("No differences in {total}.\n");
+            return format!("No differences in {total}.");
         }
+        let changed = self.changes.len();
+        let worse = self.regression_count();
+        format!("{changed} of {total} changed ({worse} worse).")
+    }
 
+    pub(super) fn rows(&self) -> Vec<Vec<String>> {
         let mut rows = Vec::new();
         for case in &self.changes {
             let note = case.after.map_or("", |after| &after.note);
@@ -157,10 +173,6 @@ impl<'a> ReportComparison<'a> {
                 note.to_owned(),
             ]);
         }
-        let table = render_list(&["name", "change", "before", "after", "note"], &rows, style);
-
-        let changed = self.changes.len();
-        let worse = self.regression_count();
-        format!("{table}\n{changed} of {total} changed ({worse} worse).\n")
+        rows
     }
 }

@@ -20,8 +20,9 @@ pub use comparison::ReportComparison;
 pub use export::junit::{grade_to_junit, multi_run_to_junit, report_to_junit, run_to_junit};
 pub use export::{ReportCase, TestReport, escape_workflow_commands, grade_to_gradescope};
 pub use html::{
-    Dashboard, DashboardQuery, HtmlPage, LinkBase, Navigation, campaign_page, class_page,
-    history_page, run_page, staff_grade_page, student_grade_page,
+    Dashboard, DashboardQuery, HtmlPage, LinkBase, Navigation, SmallestRun, campaign_page,
+    class_page, comparison_page, history_page, run_page, running_campaign_page, running_class_page,
+    staff_grade_page, student_grade_page,
 };
 pub use json::{multi_run_to_json, run_to_json, to_json};
 pub use quick_junit::SerializeError;

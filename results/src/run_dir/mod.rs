@@ -89,6 +89,8 @@ pub const REPORT_FILE: &str = "report.html";
 pub const SHRINK_FILE: &str = "shrink.json";
 /// Name of the directory that holds the smallest run with the same failure.
 pub const SHRUNK_DIR: &str = "shrunk";
+/// The end of the name of the directory next to a run that has the result of `shrink`.
+pub const SHRUNK_SUFFIX: &str = "-shrunk";
 /// Name of the directory of the plan that is being tried in the search for that run.
 pub const CANDIDATE_DIR: &str = "shrunk~";
 /// Name of the directory that holds the nodes' logs, and the files that they have changed.

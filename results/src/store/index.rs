@@ -13,17 +13,21 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use checker::Verdict;
-use rusqlite::{Connection, Result, Row, TransactionBehavior, params};
+use rusqlite::{Connection, OptionalExtension, Result, Row, TransactionBehavior, params};
 use serde::Deserialize;
 
 use super::scan::{IndexedBatch, IndexedRun, Scan, Source};
+use super::search;
 
+/// Changes with the contents of the rows, so that no index of another version is read.
+const VERSION: u32 = 2;
 const SCHEMA: &str = "
     PRAGMA synchronous = OFF;
     CREATE TABLE IF NOT EXISTS sources (path TEXT PRIMARY KEY, stamp INTEGER) WITHOUT ROWID;
     CREATE TABLE IF NOT EXISTS batches (source TEXT PRIMARY KEY, json TEXT);
     CREATE TABLE IF NOT EXISTS runs (source TEXT, path TEXT, time_ms INTEGER, workload TEXT,
-        program TEXT, seed TEXT, verdict INTEGER, cause TEXT, anomalies TEXT, summary TEXT);
+        program TEXT, seed TEXT, verdict INTEGER, cause TEXT, anomalies TEXT, summary TEXT,
+        item TEXT, words TEXT);
     CREATE INDEX IF NOT EXISTS runs_by_source ON runs (source);
     CREATE INDEX IF NOT EXISTS runs_by_time ON runs (time_ms);
     CREATE INDEX IF NOT EXISTS runs_by_kind ON runs (workload, anomalies);";
@@ -32,8 +36,14 @@ const FILTER_SQL: &str = "FROM runs WHERE +time_ms >= ?1 AND (?2 IS NULL OR work
     AND (?3 IS NULL OR instr(program, ?3)) AND (?4 IS NULL OR seed = ?4)
     AND (?5 IS NULL OR cause = ?5 OR instr(' ' || anomalies || ' ', ' ' || ?5 || ' '))
     AND (?6 IS NULL OR instr(path, ?6 || '/') = 1)
-    AND (?7 IS NULL OR instr(lower(workload || ' ' || program || ' ' || anomalies || ' ' || summary
-        || ' ' || path), lower(?7)) OR seed = ?8)";
+    AND (?7 IS NULL OR NOT EXISTS (SELECT 1 FROM json_each(?7) WHERE NOT instr(words, value)))";
+/// The value in the column `verdict` of a run that has none yet.
+const RUNNING: u8 = 3;
+/// Finds the run before one that is not part of a batch.
+const PREVIOUS_RUN_SQL: &str = "SELECT other.path FROM runs AS own JOIN runs AS other
+    USING (workload, program, item) WHERE own.source = ?1 AND item = '' AND other.seed != ''
+    AND other.source = other.path AND other.time_ms < own.time_ms
+    ORDER BY other.time_ms DESC LIMIT 1";
 /// Number of changed directories per transaction. Queries can run between two transactions.
 const SOURCES_PER_TRANSACTION: usize = 500;
 const VERDICTS: [Verdict; 3] = [Verdict::Valid, Verdict::Unknown, Verdict::Invalid];
@@ -55,8 +65,7 @@ pub struct RunFilter {
     pub seed: Option<String>,
     /// The directory that contains the run, relative to the root of the store.
     pub within: Option<String>,
-    /// A seed, or a substring of the workload, program, anomalies, summary or path. Ignores the
-    /// case of ASCII letters.
+    /// Words that the row of a run or its path must all contain. Ignores case and accents.
     pub text: Option<String>,
     /// The column to sort by. Ties are broken by time, newest first.
     pub sort: SortKey,
@@ -156,7 +165,7 @@ fn prepare_file(root: &Path, cache_dir: &Path) -> Option<PathBuf> {
         .mode(0o700)
         .create(&dir)
         .ok()?;
-    Some(dir.join(format!("{name}.sqlite")))
+    Some(dir.join(format!("{name}-{VERSION}.sqlite")))
 }
 
 /// Opens the index in `file`, or an empty one in memory if there is no file.
@@ -200,7 +209,7 @@ fn insert_source(db: &Connection, source: &Source) -> Result<()> {
         db.execute("INSERT INTO batches VALUES (?1, ?2)", [&source.path, &json])?;
     }
 
-    let mut insert = db.prepare_cached("INSERT INTO runs VALUES (?,?,?,?,?,?,?,?,?,?)")?;
+    let mut insert = db.prepare_cached("INSERT INTO runs VALUES (?,?,?,?,?,?,?,?,?,?,?,?)")?;
     for run in &source.runs {
         insert.execute(params![
             source.path,
@@ -209,10 +218,16 @@ fn insert_source(db: &Connection, source: &Source) -> Result<()> {
             run.workload,
             run.program,
             run.seed,
-            run.verdict as u8,
+            if run.is_running {
+                RUNNING
+            } else {
+                run.verdict as u8
+            },
             run.cause,
             run.anomalies,
-            run.summary
+            run.summary,
+            run.item,
+            search::words_of(run)
         ])?;
     }
     Ok(())
@@ -233,7 +248,7 @@ fn page_query(filter: &RunFilter, verdict: Option<Verdict>) -> String {
     };
 
     format!(
-        "SELECT path, time_ms, workload, program, seed, verdict, cause, anomalies, summary
+        "SELECT path, time_ms, workload, program, seed, verdict, cause, anomalies, summary, item
          {FILTER_SQL} {condition} ORDER BY {order}, rowid {direction} LIMIT {} OFFSET {}",
         filter.limit, filter.offset
     )
@@ -248,10 +263,14 @@ fn run_from_row(row: &Row<'_>) -> Result<IndexedRun> {
         workload: row.get(2)?,
         program: row.get(3)?,
         seed: row.get(4)?,
-        verdict: VERDICTS[usize::from(verdict) % VERDICTS.len()],
+        verdict: *VERDICTS
+            .get(usize::from(verdict))
+            .unwrap_or(&Verdict::Unknown),
+        is_running: verdict == RUNNING,
         cause: row.get(6)?,
         anomalies: row.get(7)?,
         summary: row.get(8)?,
+        item: row.get(9)?,
     })
 }
 
@@ -323,7 +342,7 @@ impl Index {
             unseen: self.stamps()?,
             on_change: &mut on_change,
         };
-        scan.visit("", 0, false)?;
+        scan.visit("", 0, None)?;
 
         let deleted: Vec<String> = scan.unseen.into_keys().collect();
         self.replace(&changed, &deleted)
@@ -348,10 +367,7 @@ impl Index {
     /// Returns one page of the runs that match `filter`. Takes time linear in the number of runs.
     pub fn runs(&self, filter: &RunFilter) -> Result<RunPage> {
         let since_ms = filter.since_s.saturating_mul(1000);
-        let text_as_seed = filter.text.as_ref().map(|text| match text.parse::<u64>() {
-            Ok(number) => format!("{number:#x}"),
-            Err(_) => text.clone(),
-        });
+        let words = filter.text.as_deref().map(search::parse_query);
         let parameters = params![
             since_ms,
             filter.workload,
@@ -359,8 +375,7 @@ impl Index {
             filter.seed,
             filter.cause,
             filter.within,
-            filter.text,
-            text_as_seed
+            words
         ];
         let verdict = VERDICTS
             .into_iter()
@@ -368,15 +383,16 @@ impl Index {
 
         let db = self.db();
         let count_query = format!(
-            "SELECT total(verdict = 0), total(verdict = 1), total(verdict = 2) {FILTER_SQL}"
+            "SELECT total(verdict = 0), total(verdict = 1), total(verdict = 2), \
+             total(verdict = {RUNNING}) {FILTER_SQL}"
         );
-        let sums: [f64; 3] = db.query_row(&count_query, parameters, |row| {
-            Ok([row.get(0)?, row.get(1)?, row.get(2)?])
+        let sums: [f64; 4] = db.query_row(&count_query, parameters, |row| {
+            Ok([row.get(0)?, row.get(1)?, row.get(2)?, row.get(3)?])
         })?;
-        let counts = sums.map(|sum| sum as u64);
+        let [counts @ .., running] = sums.map(|sum| sum as u64);
         let total = match verdict {
             Some(verdict) => counts[verdict as usize],
-            None => counts.iter().sum(),
+            None => counts.iter().sum::<u64>() + running,
         };
 
         let runs = db
@@ -409,6 +425,31 @@ impl Index {
                 .then_with(|| right.path.cmp(&left.path))
         });
         Ok(batches)
+    }
+
+    /// Returns the path of the latest result before the one at `path` that tests the same thing.
+    pub fn previous(&self, path: &str) -> Result<Option<String>> {
+        let batches = self.batches()?;
+        let Some(position) = batches.iter().position(|batch| batch.path == path) else {
+            return self
+                .db()
+                .query_row(PREVIOUS_RUN_SQL, [path], |row| row.get(0))
+                .optional();
+        };
+
+        let key = |batch: &IndexedBatch| {
+            let IndexedBatch {
+                name,
+                program,
+                shard,
+                ..
+            } = batch.clone();
+            (batch.kind, name, program, shard)
+        };
+        let mut earlier = batches[position + 1..].iter();
+        let previous =
+            earlier.find(|batch| batch.progress.is_none() && key(batch) == key(&batches[position]));
+        Ok(previous.map(|batch| batch.path.clone()))
     }
 
     /// Returns the names of all workloads, and of all kinds of anomalies.

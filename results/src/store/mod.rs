@@ -7,6 +7,7 @@ mod bundle;
 mod index;
 mod retention;
 mod scan;
+mod search;
 #[cfg(test)]
 mod tests;
 
@@ -16,3 +17,4 @@ pub use index::{INDEX_CACHE, Index, IndexedNames, RunFilter, RunPage, SortKey, l
 pub use retention::{RetentionPolicy, StoreEntry, find_group, list_entries};
 pub use rusqlite::Error as IndexError;
 pub use scan::{BatchKind, IndexedBatch, IndexedRun};
+pub(crate) use search::{TIME_FORMAT, format_time};

@@ -6,6 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use checker::Verdict;
+use percent_encoding::percent_decode_str;
 use serde::{Deserialize, Serialize};
 
 use crate::campaign::{
@@ -14,6 +15,7 @@ use crate::campaign::{
 use crate::document::FindingKey;
 use crate::document::{ClassDocument, GradeDocument};
 use crate::outcome::{CLASS_FILE, CommandOutcome, GRADE_FILE, ResultDocument, SUBMISSIONS_DIR};
+use crate::progress::Progress;
 use crate::quote::escape_and_truncate_end;
 use crate::run_dir::{
     DirLock, PLAN_FILE, PROGRAMS_DIR, VERDICT_FILE, read_verdict, readable_entries,
@@ -45,6 +47,34 @@ pub struct IndexedRun {
     pub anomalies: String,
     /// A short explanation of the verdict.
     pub summary: String,
+    /// Whether a command is still executing the run, so that it has no verdict yet.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_running: bool,
+    /// The item of a grade that the run belongs to, after the submission if that is in a class.
+    #[serde(skip)]
+    pub item: String,
+}
+
+impl IndexedRun {
+    /// Returns the name of the run in a list.
+    pub(crate) fn label(&self) -> String {
+        let seed = crate::seed::display(&self.seed);
+        match self.item.as_str() {
+            _ if self.seed.is_empty() => self.path.clone(),
+            "" => format!("{}, seed {seed}", self.workload),
+            item => format!("{item}: {}, seed {seed}", self.workload),
+        }
+    }
+
+    /// Returns the label of its verdict, or of its state if it has none yet.
+    #[must_use]
+    pub fn status(&self) -> &'static str {
+        if self.is_running {
+            "running"
+        } else {
+            self.verdict.label()
+        }
+    }
 }
 
 /// The type of a result that consists of many runs.
@@ -79,8 +109,12 @@ pub struct IndexedBatch {
     pub verdict: Option<Verdict>,
     /// The number of runs, submissions or items that passed, are unknown and failed.
     pub counts: [u64; 3],
-    /// The number of finished and planned parts, if the command is still running.
-    pub progress: Option<[u64; 2]>,
+    /// The finished part, if the command is still running.
+    pub progress: Option<Progress>,
+    /// The program of a grade.
+    pub program: String,
+    /// Whether the page of a grade leaves out anything, so that the staff has another.
+    pub has_staff_page: bool,
     /// A short description of the result.
     pub summary: String,
     /// The kinds of anomalies in a campaign, with safety violations first.
@@ -188,16 +222,18 @@ impl BatchMarker {
 }
 
 impl<E> Scan<'_, E> {
-    /// Visits the directory `path` and everything below it. `is_nested` is set inside a class or a
-    /// grade, whose parts are not listed as batches of their own.
-    pub(super) fn visit(&mut self, path: &str, depth: usize, is_nested: bool) -> Result<(), E> {
+    /// Visits the directory `path` and everything below it. `batch` is the path of the enclosing
+    /// class or grade, whose parts are not listed as batches of their own.
+    pub(super) fn visit(&mut self, path: &str, depth: usize, batch: Option<&str>) -> Result<(), E> {
         let dir = self.root.join(path);
-        let run_file = stat(&dir.join(VERDICT_FILE)).or_else(|| stat(&dir.join(PLAN_FILE)));
-        if let Some(version) = run_file {
-            return self.update_run(&dir, path, version);
+        if let Some(version) = stat(&dir.join(VERDICT_FILE)) {
+            return self.update_run(path, batch, version, false);
+        }
+        if let Some(version) = stat(&dir.join(PLAN_FILE)) {
+            return self.update_run(path, batch, version, DirLock::is_locked(&dir));
         }
 
-        let marker = if is_nested {
+        let marker = if batch.is_some() {
             None
         } else {
             BatchMarker::find(&dir)
@@ -213,7 +249,7 @@ impl<E> Scan<'_, E> {
             return Ok(());
         }
 
-        let is_in_batch = is_nested || marker.is_some();
+        let batch = batch.or(marker.map(|_| path));
         for entry in readable_entries(&dir) {
             let Ok(name) = entry.file_name().into_string() else {
                 continue;
@@ -221,24 +257,36 @@ impl<E> Scan<'_, E> {
             let is_ignored = name.starts_with('.') || name == PROGRAMS_DIR;
             if !is_ignored && entry.file_type().is_ok_and(|kind| kind.is_dir()) {
                 let child = Path::new(path).join(name);
-                self.visit(&child.to_string_lossy(), depth + 1, is_in_batch)?;
+                self.visit(&child.to_string_lossy(), depth + 1, batch)?;
             }
         }
         Ok(())
     }
 
-    /// Marks the run in `dir` as seen, and reports it if it has changed.
-    fn update_run(&mut self, dir: &Path, path: &str, version: FileVersion) -> Result<(), E> {
-        let indexed_stamp = self.unseen.remove(path);
-        if indexed_stamp == Some(version.stamp) {
+    /// Marks the run at `path` as seen, and reports it if it has changed.
+    fn update_run(
+        &mut self,
+        path: &str,
+        batch: Option<&str>,
+        version: FileVersion,
+        is_running: bool,
+    ) -> Result<(), E> {
+        let stamp = version.stamp ^ i64::from(is_running);
+        if self.unseen.remove(path) == Some(stamp) {
             return Ok(());
         }
 
+        let mut run = read_run(&self.root.join(path), path, version.time_ms);
+        run.item = batch.map_or_else(String::new, |batch| name_item(&run, batch));
+        if is_running {
+            run.is_running = true;
+            run.summary.clear();
+        }
         (self.on_change)(Source {
             path: path.to_owned(),
-            stamp: version.stamp,
+            stamp,
             batch: None,
-            runs: vec![read_run(dir, path, version.time_ms)],
+            runs: vec![run],
         })
     }
 
@@ -257,6 +305,18 @@ impl<E> Scan<'_, E> {
             batch: Some(batch),
             runs,
         })
+    }
+}
+
+/// Returns the submission and the item of a run in the class or the grade at the path `batch`.
+fn name_item(run: &IndexedRun, batch: &str) -> String {
+    let path = run.path[batch.len()..].trim_start_matches('/');
+    let path = path.strip_suffix(&format!("/{}", run.seed)).unwrap_or(path);
+    match path.strip_prefix(&format!("{SUBMISSIONS_DIR}/")) {
+        Some(in_class) => percent_decode_str(in_class)
+            .decode_utf8_lossy()
+            .into_owned(),
+        None => path.to_owned(),
     }
 }
 
@@ -318,24 +378,16 @@ fn read_batch(dir: &Path, path: &str, marker: &BatchMarker) -> (IndexedBatch, Ve
         ..IndexedBatch::default()
     };
     let mut runs = Vec::new();
-    let mut finished = 0;
-    let mut planned = 0;
+    let mut progress = Progress::Unknown;
 
     match CommandOutcome::open(dir).map(|outcome| outcome.document) {
         Ok(ResultDocument::Campaign(campaign, records)) => {
             describe_campaign(&mut batch, *campaign, &records);
-            // `list runs --since` uses the time at which the records were written.
             runs = campaign_runs(path, &records, marker.version.time_ms);
-            finished = runs.len();
-            planned = records.manifest.planned_runs();
+            progress = Progress::of_campaign(&records);
         }
         Ok(ResultDocument::Class(class)) => {
-            finished = class
-                .submissions
-                .iter()
-                .filter(|submission| submission.is_finished())
-                .count();
-            planned = class.submissions.len() as u64;
+            progress = Progress::of_class(&class);
             describe_class(&mut batch, class);
         }
         Ok(ResultDocument::Grade(grade)) => describe_grade(&mut batch, grade),
@@ -344,7 +396,9 @@ fn read_batch(dir: &Path, path: &str, marker: &BatchMarker) -> (IndexedBatch, Ve
     }
 
     if marker.is_running {
-        batch.progress = Some([finished as u64, planned]);
+        batch.progress = Some(progress);
+        // It would call everything missing that is still to come.
+        batch.summary.clear();
     }
     (batch, runs)
 }
@@ -354,6 +408,7 @@ fn describe_class(batch: &mut IndexedBatch, class: ClassDocument) {
     let verdicts = class
         .submissions
         .iter()
+        .filter(|submission| submission.is_finished())
         .map(|submission| submission.grade.verdict);
     batch.counts = count_verdicts(verdicts);
     batch.verdict = Some(class.verdict());
@@ -373,6 +428,8 @@ fn describe_grade(batch: &mut IndexedBatch, grade: GradeDocument) {
         ),
         None => "Not graded.".to_owned(),
     };
+    batch.program = grade.bin.join(" ");
+    batch.has_staff_page = grade.has_staff_page();
     batch.name = grade.suite;
 }
 
@@ -398,14 +455,15 @@ fn describe_campaign(batch: &mut IndexedBatch, campaign: CampaignDocument, recor
     batch.name = campaign.name;
 }
 
-/// Returns the runs of the campaign at `path`, except its self-checks.
+/// Returns the runs of the campaign at `path`, except its self-checks. `time_ms` stands in for the
+/// end of a run whose record has none.
 fn campaign_runs(path: &str, records: &Records, time_ms: i64) -> Vec<IndexedRun> {
     let runs_dir = Path::new(path).join(RUNS_DIR);
     let mut runs = Vec::new();
     for (cell, run) in records.non_control_runs() {
         runs.push(IndexedRun {
             path: format!("{}/{}", runs_dir.display(), run.id),
-            time_ms,
+            time_ms: run.end_ms.unwrap_or(time_ms),
             workload: cell.workload.clone(),
             program: cell.program.clone(),
             seed: run.seed.clone(),
@@ -413,6 +471,7 @@ fn campaign_runs(path: &str, records: &Records, time_ms: i64) -> Vec<IndexedRun>
             cause: run.symptom.kind.clone(),
             anomalies: join_kinds(run.verdict, run.anomalies.keys()),
             summary: run.summary.clone(),
+            ..IndexedRun::default()
         });
     }
     runs

@@ -1,7 +1,8 @@
 //! Traces how a written value propagated between nodes.
 //!
 //! The result is the message that first delivered the value to each node, plus the dropped messages
-//! to nodes that never received it. Only values that were written exactly once can be traced.
+//! to nodes that never received it. Only values that were written exactly once can be traced. For
+//! other updates, such as those of a counter, it is the messages that were lost right after them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,6 +15,8 @@ use crate::run_dir::JournalEvent;
 const MAX_VALUES: usize = 2;
 /// Maximum number of dropped messages reported per node.
 const MAX_DROPPED: usize = 3;
+/// Maximum number of lost messages for updates that cannot be traced by their value.
+const MAX_LOSSES: usize = 4;
 
 /// The IDs of the messages that explain an anomaly.
 pub(crate) struct EvidenceMessages {
@@ -48,7 +51,58 @@ impl Trace {
             related.extend(self.trace_propagation(&op.argument, op.request));
         }
 
+        if related.is_empty() && !ops.is_empty() {
+            related = self.find_losses(anomaly, &direct);
+        }
+
         EvidenceMessages { direct, related }
+    }
+
+    /// Returns the IDs of the last messages that were dropped before the `direct` ones ended, each
+    /// with the request of the update that preceded it. Prefers those to the nodes that were asked.
+    fn find_losses(&self, anomaly: &Anomaly, direct: &[u64]) -> Vec<u64> {
+        let witness = BTreeSet::from_iter(anomaly.witness.iter().map(|index| index + 1));
+        let updates: BTreeSet<u64> = self
+            .ops
+            .iter()
+            .filter(|op| op.argument != "null")
+            .filter(|op| witness.is_empty() || witness.contains(&op.line))
+            .filter_map(|op| op.request)
+            .collect();
+
+        // The last update on each node, and the receivers to which it has lost a message since.
+        let mut latest: BTreeMap<usize, (u64, BTreeSet<usize>)> = BTreeMap::new();
+        let mut asked = BTreeSet::new();
+        let mut losses = Vec::new();
+        for step in &self.events {
+            if !matches!(step.event, JournalEvent::Send | JournalEvent::Drop) {
+                continue;
+            }
+            let message = &self.messages[step.subject];
+            if Some(&message.id) > direct.last() {
+                continue;
+            }
+
+            if step.event == JournalEvent::Drop {
+                if let Some((request, receivers)) = latest.get_mut(&message.src)
+                    && *request < message.id
+                    && receivers.insert(message.dest)
+                {
+                    losses.push((message.dest, [*request, message.id]));
+                }
+            } else if direct.contains(&message.id) {
+                asked.insert(message.dest);
+            }
+            if step.event == JournalEvent::Send && updates.contains(&message.id) {
+                latest.insert(message.dest, (message.id, BTreeSet::new()));
+            }
+        }
+
+        if losses.iter().any(|(dest, _)| asked.contains(dest)) {
+            losses.retain(|(dest, _)| asked.contains(dest));
+        }
+        let earlier = losses.len().saturating_sub(MAX_LOSSES);
+        losses.drain(earlier..).flat_map(|(_, ids)| ids).collect()
     }
 
     /// Returns whether `op` has an argument that no other operation has.

@@ -143,7 +143,7 @@ impl<'a> Search<'a> {
     /// would otherwise spend its whole budget before the first.
     fn draw_early_aim(&self, harsh_turn: u32, seed: Seed) -> Option<RunOptions> {
         let turn = (harsh_turn / HARSH_TURNS_PER_AIM) as usize;
-        let is_due = harsh_turn % HARSH_TURNS_PER_AIM == 1 && turn < self.early_aim_count();
+        let is_due = harsh_turn % HARSH_TURNS_PER_AIM == 2 && turn < self.early_aim_count();
         is_due.then(|| self.draw_aimed(turn, seed, &mut seed.stream("search")))?
     }
 

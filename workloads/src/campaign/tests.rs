@@ -186,10 +186,10 @@ fn simple_options() -> Vec<RunOptions> {
 }
 
 #[test]
-fn slow_server_gets_an_aimed_fault_within_ten_runs() {
+fn slow_server_gets_an_aimed_fault_within_twelve_runs() {
     let runs = searched_options("");
 
-    let aimed = runs[..10].iter().filter(|run| run.nemesis_after.is_some());
+    let aimed = runs[..12].iter().filter(|run| run.nemesis_after.is_some());
     assert_eq!(aimed.count(), 2);
 }
 
@@ -216,12 +216,14 @@ fn every_second_run_on_a_cluster_has_many_long_faults() {
     let runs = searched_options("");
 
     let mut op_counts = Vec::new();
-    for options in runs.iter().skip(1).step_by(2) {
+    let second_runs = runs.iter().skip(1).step_by(2);
+    for options in second_runs.filter(|options| options.nemesis_after.is_none()) {
         let outage_s = options.nemesis_duration.expect("a duration");
         assert!(outage_s >= 3.0 && options.time_limit >= 5.0 * outage_s);
         assert!(options.stop_on_violation && !options.nemesis.is_empty());
         op_counts.push(options.rate * options.time_limit);
     }
+    assert_eq!(op_counts.len(), 90 - 6, "six give way to aimed runs");
     assert!(op_counts[..4].iter().any(|count| *count > 5000.0));
     assert!(op_counts.iter().all(|count| *count < 21_000.0));
 }

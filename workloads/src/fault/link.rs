@@ -141,6 +141,17 @@ impl fmt::Display for LinkFault {
             FailureMode::Close => "closed",
         };
         match *self {
+            // A program may use either protocol.
+            Self::Cut { .. } if !self.needs_tcp() => {
+                f.write_str("datagrams are dropped and connections reset")
+            }
+            Self::Loss { probability, .. } if !self.needs_tcp() => {
+                let percent = to_percent(probability);
+                write!(
+                    f,
+                    "{percent}% of datagrams are dropped and of connections reset"
+                )
+            }
             Self::Cut { how } => write!(f, "connections are {}", verb(how)),
             Self::Delay { latency_ms } => write!(f, "{latency_ms} ms each way"),
             Self::Slow { bytes_per_s } => write!(f, "limited to {bytes_per_s} bytes/s"),

@@ -92,7 +92,7 @@ pub(crate) struct GradeArgs {
     #[arg(long, value_name = "DIR", group = "class", conflicts_with_all = ["bin", "dir"])]
     pub(crate) all: Option<PathBuf>,
 
-    /// Maximum number of submissions, or of one submission's items, at a time [default: one per CPU, or 1 in real time]
+    /// Submissions or items to grade in parallel [default: one per CPU, or 1 in real time]
     #[arg(short, long, value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u16).range(1..=64))]
     pub(crate) jobs: Option<u16>,

@@ -17,7 +17,7 @@ use crate::cli::flags::report_flags::ReportFlags;
 use crate::cli::output::{Output, cannot_create};
 use crate::cli::store::{latest_result, unpack_if_bundle};
 use crate::program::Settings;
-use crate::run::report::{missing_pages, save_html};
+use crate::run::report::{missing_pages, own_command, save_html};
 
 /// Arguments for `splitbrain report`.
 #[derive(Debug, Args)]
@@ -72,7 +72,8 @@ pub(crate) fn run(
     }
 
     for path in &results {
-        let outcome = open(path)?;
+        let mut outcome = open(path)?;
+        own_command::restore(&mut outcome, settings);
         if let ResultDocument::Run(_) | ResultDocument::Campaign(..) = outcome.document {
             args.reports.refuse_scores()?;
         }

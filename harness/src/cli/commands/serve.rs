@@ -1,6 +1,7 @@
 //! `splitbrain serve`: serves the dashboard.
 
-use std::path::PathBuf;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use results::Exit;
@@ -38,7 +39,15 @@ pub(crate) fn run(
     let dir_error = |error: &dyn std::fmt::Display| {
         FatalError::new(Exit::NoInput, format!("{}: {error}", args.dir.display()))
     };
-    let root = args.dir.canonicalize().map_err(|error| dir_error(&error))?;
+    let root = match args.dir.canonicalize() {
+        // The first result will create it.
+        Err(error)
+            if error.kind() == ErrorKind::NotFound && args.dir == Path::new(DEFAULT_STORE_DIR) =>
+        {
+            std::env::current_dir()?.join(DEFAULT_STORE_DIR)
+        }
+        result => result.map_err(|error| dir_error(&error))?,
+    };
     let token = Token::generate()?;
     let front_page = token.front_page();
     let routes = dashboard::routes(root, token, settings).map_err(|error| dir_error(&error))?;

@@ -30,8 +30,7 @@ use checker::formatting::{format_truncated_list, pluralize};
 use results::Exit;
 use results::document::{ClassDocument, GradeDocument, Submission};
 use results::outcome::{
-    EXPORT_DIR, SUBMISSIONS_DIR, read_class_file, submission_dir, write_class_file,
-    write_grade_file,
+    EXPORT_DIR, GRADE_FILE, SUBMISSIONS_DIR, read_class_file, submission_dir, write_class_file,
 };
 use results::quote::escape_control;
 use results::run_dir::{DirLock, ResultKind, RunDirError, remove_tree, resolve_subdir};
@@ -47,7 +46,7 @@ use crate::program::Settings;
 use crate::program::fingerprint::installed::InstalledFiles;
 use crate::program::sandbox_policy::Trust;
 use crate::run::environment::current_exe_hash;
-use crate::run::report::{missing_pages, save_grade_page};
+use crate::run::report::{missing_pages, own_command, save_grade_page};
 use crate::run::store::claim_dir;
 use crate::workers::{EventLog, Executor, ProgressLine, Reporter};
 pub(crate) use dry_run::SubmissionPlan;
@@ -376,7 +375,7 @@ fn save(
     if is_revised {
         save_grade_page(dir, grade, settings)?;
     }
-    write_grade_file(dir, grade)
+    own_command::write(&dir.join(GRADE_FILE), grade, &grade.replay, settings)
 }
 
 /// Saves each grade as soon as it is final.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use checker::Verdict;
 use results::document::FaultFreeOutcome;
 use results::outcome::CommandOutcome;
-use results::run_dir::outermost_run;
+use results::run_dir::{SHRUNK_SUFFIX, outermost_run};
 use results::{Exit, RunDir, VerdictDocument};
 use sandbox::lookup;
 
@@ -50,7 +50,7 @@ pub(crate) fn shrink(
 
     let out = match out {
         Some(out) => out,
-        None => claim_sibling(outermost_run(recorded.directory.path()), "-shrunk")?,
+        None => claim_sibling(outermost_run(recorded.directory.path()), SHRUNK_SUFFIX)?,
     };
     let candidate = claim_sibling(&out, "~")?;
     let started_at = now();

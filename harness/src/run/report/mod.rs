@@ -3,6 +3,7 @@
 
 mod linearization;
 pub(crate) mod missing_pages;
+pub(crate) mod own_command;
 
 use std::path::Path;
 
@@ -11,8 +12,10 @@ use checker::history::Val;
 use checker::report::{Anomaly, Verdict};
 use results::campaign::CampaignDir;
 use results::document::{CheckDocument, GradeDocument};
-use results::outcome::{CommandOutcome, ResultDocument, STAFF_REPORT_FILE, write_grade_file};
-use results::render::{self, HtmlPage, LinkBase};
+use results::outcome::{
+    CommandOutcome, GRADE_FILE, ResultDocument, STAFF_REPORT_FILE, read_grade_file,
+};
+use results::render::{self, HtmlPage, LinkBase, SmallestRun};
 use results::run_dir::{REPORT_FILE, RunDirError, has_recording, write_atomically};
 use results::trace::{Op, Trace};
 use results::{RunDir, VerdictDocument};
@@ -39,7 +42,8 @@ pub fn report_page(
 ) -> Result<HtmlPage, RunDirError> {
     Ok(match &outcome.document {
         ResultDocument::Run(run) => {
-            render::run_page(run, &load_trace(&outcome.dir, run, settings)?)
+            let grade = find_grade(&outcome.dir).filter(|_| run.verdict == Verdict::Invalid);
+            run_page(&outcome.dir, run, grade.as_ref(), links, settings)?
         }
         ResultDocument::Grade(grade) => {
             let read_trace = |run: &VerdictDocument| {
@@ -53,6 +57,25 @@ pub fn report_page(
             render::campaign_page(campaign, records, changes.as_ref(), links)
         }
     })
+}
+
+/// Renders the run in `dir`, which belongs to `grade` if there is one.
+fn run_page(
+    dir: &Path,
+    run: &VerdictDocument,
+    grade: Option<&GradeDocument>,
+    links: &LinkBase,
+    settings: &Settings,
+) -> Result<HtmlPage, RunDirError> {
+    let trace = load_trace(dir, run, settings)?;
+    let smallest = SmallestRun::find(run, grade);
+    Ok(render::run_page(run, &trace, smallest.as_ref(), links))
+}
+
+/// Reads the grade whose item has the run in `dir`. That may be the directory of one seed.
+fn find_grade(dir: &Path) -> Option<GradeDocument> {
+    let mut parents = dir.ancestors().skip(1).take(2);
+    parents.find_map(|parent| read_grade_file(parent).ok()?)
 }
 
 /// Writes the HTML report for an outcome to its directory. The report of a grade is for the
@@ -89,7 +112,7 @@ pub fn save_grade(
     grade: &GradeDocument,
     settings: &Settings,
 ) -> Result<(), RunDirError> {
-    write_grade_file(dir, grade)?;
+    own_command::write(&dir.join(GRADE_FILE), grade, &grade.replay, settings)?;
     let result = save_failure_reports(grade, settings);
     save_grade_page(dir, grade, settings).and(result)
 }
@@ -114,8 +137,14 @@ pub(crate) fn save_failure_reports(
     grade: &GradeDocument,
     settings: &Settings,
 ) -> Result<(), RunDirError> {
-    for run in grade.runs().filter(|run| run.verdict != Verdict::Valid) {
-        save_html(&CommandOutcome::from_run(run), settings)?;
+    let mut runs = Vec::from_iter(grade.runs().filter(|run| run.verdict != Verdict::Valid));
+    // The others link to the pages of the runs that were shrunk.
+    runs.sort_by_key(|run| run.reduction.is_none());
+    for run in runs {
+        let dir = Path::new(&run.run_dir);
+        let links = LinkBase::default().with_saved_files(dir);
+        let page = run_page(dir, run, Some(grade), &links, settings)?.render();
+        write_atomically(&dir.join(REPORT_FILE), page.as_bytes())?;
     }
     Ok(())
 }

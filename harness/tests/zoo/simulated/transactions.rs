@@ -26,7 +26,7 @@ fn parses_comma_separated_models_and_aliases() {
         Ok(vec![ReadAtomic, CursorStability])
     );
 
-    let error = levels("read-comitted").expect_err("a typo").to_string();
+    let error = levels("read-comitted").expect_err("a typo");
     assert!(error.contains("did you mean read-committed"), "{error}");
 }
 

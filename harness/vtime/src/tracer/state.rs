@@ -11,6 +11,7 @@ use bytes::BytesMut;
 use super::instrumentation::Instrumentation;
 use crate::arch::Registers;
 use crate::command::{ExitStatus, TimeNs};
+use crate::debuggee::ClockLoop;
 use crate::image::page::PageState;
 use crate::model::aio::AioState;
 use crate::model::burst::Burst;
@@ -376,7 +377,7 @@ pub(crate) enum TimerKey {
 pub(crate) struct Node {
     /// The virtual CPU time of all processes that the node has had.
     pub(crate) cpu_ns: TimeNs,
-    pub(crate) clock_loop: crate::ClockLoop,
+    pub(crate) clock_loop: ClockLoop,
     /// Number of times that the node has been started.
     pub(crate) start_count: u32,
     /// Number of processes created since the node last started.

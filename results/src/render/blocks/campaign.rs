@@ -37,6 +37,23 @@ pub(in crate::render) fn blocks(
     blocks
 }
 
+/// Returns the findings of a campaign that is still running, and a row per cell. What it has not
+/// done yet is not missing.
+pub(in crate::render) fn running_blocks(campaign: &CampaignDocument) -> Vec<Block> {
+    let mut table = cell_table(campaign);
+    for (row, result) in table.rows.iter_mut().zip(&campaign.cells) {
+        if let [_, _, verdict, _, note] = &mut row[..] {
+            if result.invalid == 0 {
+                *verdict = Span::running().into();
+            }
+            *note = list_failures(result);
+        }
+    }
+
+    let findings = campaign.anomalies.iter().map(finding).map(Block::Section);
+    findings.chain([Block::Table(table)]).collect()
+}
+
 fn run_dir(id: &str) -> PathBuf {
     Path::new(RUNS_DIR).join(id)
 }
@@ -66,7 +83,7 @@ fn finding(anomaly: &AnomalyCount) -> Section {
     let example = &anomaly.example;
     let seed = crate::seed::display(&example.seed);
     let origin = format!("{}, {}, seed {seed}", example.program, example.workload);
-    let mut description = Text::from(Span::from(origin).with_link(Link::Run {
+    let mut description = Text::from(Span::name(origin).with_link(Link::Run {
         dir: run_dir(&example.id),
         anchor: key,
         comment: String::new(),
@@ -195,14 +212,18 @@ fn cell_table(campaign: &CampaignDocument) -> Table {
     table
 }
 
-/// Returns the number of runs with each failure, and any other remarks about a cell.
-pub(in crate::render) fn cell_note(result: &CellResult) -> Text {
-    let mut note = Text::default();
-    note.push_list(result.failures.iter().map(|failure| {
+fn list_failures(result: &CellResult) -> Text {
+    let mut list = Text::default();
+    list.push_list(result.failures.iter().map(|failure| {
         Span::from(format!("{} {}", failure.runs, failure.key))
             .with_link(anomaly_link(&failure.id, &failure.key))
     }));
+    list
+}
 
+/// Returns the number of runs with each failure, and any other remarks about a cell.
+pub(in crate::render) fn cell_note(result: &CellResult) -> Text {
+    let mut note = list_failures(result);
     let remarks = result.remarks();
     if !remarks.is_empty() {
         if !result.failures.is_empty() {

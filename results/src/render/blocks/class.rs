@@ -57,7 +57,7 @@ pub(in crate::render) fn submission_table(class: &ClassDocument, item_titles: &[
 
 /// Returns the name of a submission, with a link to its complete report.
 fn name_span(submission: &Submission) -> Span {
-    let name = Span::from(escape_control(&submission.label()));
+    let name = Span::name(escape_control(&submission.label()));
     if !submission.is_finished() || submission.is_missing() {
         return name;
     }
@@ -90,10 +90,10 @@ fn mistake(group: &FailureGroup<'_>, limit: usize) -> Block {
     affected.push(format!(" failed the {noun} {ids}."));
 
     let note = escape_and_truncate_end(&example.note, MAX_EXAMPLE_CHARS);
-    let name = name_span(submissions[0]).text;
+    let name = Span::name(name_span(submissions[0]).text);
     Block::Section(Section {
         title: Span::new(Tone::Strong, title),
-        paragraphs: vec![affected, format!("{name}: {note}").into()],
+        paragraphs: vec![affected, Text(vec![name, format!(": {note}").into()])],
     })
 }
 

@@ -204,7 +204,10 @@ fn long_note(item: &ItemResult, cause: Option<usize>, reader: Reader) -> Text {
     }
 
     if !item.program.is_empty() {
-        text.push(Span::new(Tone::Faint, escape_control(&item.program)));
+        text.push(Span {
+            tone: Tone::Faint,
+            ..Span::name(escape_control(&item.program))
+        });
     }
     text
 }

@@ -63,6 +63,8 @@ pub(super) struct Span {
     pub(super) text: String,
     pub(super) tone: Tone,
     pub(super) link: Option<Link>,
+    /// Whether somebody has chosen the text, so that its backticks do not mark code.
+    pub(super) is_name: bool,
 }
 
 impl Span {
@@ -70,8 +72,20 @@ impl Span {
         Self {
             text: text.into(),
             tone,
-            link: None,
+            ..Self::default()
         }
+    }
+
+    pub(super) fn name(text: impl Into<String>) -> Self {
+        Self {
+            is_name: true,
+            ..Self::from(text)
+        }
+    }
+
+    /// Creates the span that stands in for the verdict of a result that is still being written.
+    pub(super) fn running() -> Self {
+        Self::new(Tone::Faint, "running")
     }
 
     pub(super) fn verdict(verdict: Verdict) -> Self {
@@ -178,7 +192,7 @@ pub(super) struct Table {
     pub(super) rows: Vec<Vec<Text>>,
     /// A last row that sums up the others.
     pub(super) total: Option<Vec<Text>>,
-    /// Whether a terminal cuts each row to one line, because the details are elsewhere.
+    /// Whether a terminal cuts the last column to one line, because the details are elsewhere.
     pub(super) is_compact: bool,
 }
 

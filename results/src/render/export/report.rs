@@ -314,7 +314,7 @@ impl TestReport {
         }
     }
 
-    fn from_class(class: &ClassDocument) -> Self {
+    pub(crate) fn from_class(class: &ClassDocument) -> Self {
         let cases = class
             .submissions
             .iter()

@@ -35,7 +35,7 @@ pub(super) fn render_rows(table: &Table, links: &LinkBase) -> Vec<Vec<Cell>> {
         let cells = row.iter().zip(&table.columns).map(|(text, (_, kind))| {
             let content = render_text(text, links);
             match kind {
-                Column::Name => Cell::with_class("name", content),
+                Column::Name => Cell::with_class("name", render_names(text, links)),
                 Column::Verdict => Cell::with_class("verdict", content),
                 Column::Number => Cell::with_class("number", content),
                 Column::Score => Cell::with_class("score", content),
@@ -51,6 +51,14 @@ fn render_text(text: &Text, links: &LinkBase) -> Markup {
     html! { @for span in &text.0 { (render_span(span, links)) } }
 }
 
+fn render_names(text: &Text, links: &LinkBase) -> Markup {
+    let as_name = |span: &Span| Span {
+        is_name: true,
+        ..span.clone()
+    };
+    html! { @for span in &text.0 { (render_span(&as_name(span), links)) } }
+}
+
 fn render_span(span: &Span, links: &LinkBase) -> Markup {
     let class = match span.tone {
         Tone::Plain | Tone::Strong => None,
@@ -59,7 +67,11 @@ fn render_span(span: &Span, links: &LinkBase) -> Markup {
         Tone::Warning => Some("unknown"),
         Tone::Faint => Some("soft"),
     };
-    let content = render_code_spans(&span.text);
+    let content = if span.is_name {
+        html! { (span.text) }
+    } else {
+        render_code_spans(&span.text)
+    };
     let url = span.link.as_ref().and_then(|link| to_url(link, links));
     html! {
         @if let Some(url) = url { a class=[class] href=(url) { (content) } }

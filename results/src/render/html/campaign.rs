@@ -9,11 +9,14 @@ use checker::formatting::pluralize;
 use maud::{Markup, html};
 
 use super::blocks::render_blocks;
-use super::layout::{LinkBase, headline, render_code_spans, split_first_sentence};
+use super::layout::{
+    LinkBase, headline, render_code_spans, running_headline, split_first_sentence,
+};
 use super::page::HtmlPage;
 use super::table::{Cell, table_script, titled_table};
 use crate::campaign::{CampaignDocument, CellResult, Changes, Records};
-use crate::render::blocks::campaign::blocks;
+use crate::progress::Progress;
+use crate::render::blocks::campaign::{blocks, running_blocks};
 
 /// The number of rows in the tables of slowest runs and flakiest cells.
 const MAX_RANKED_ROWS: usize = 5;
@@ -27,15 +30,7 @@ pub fn campaign_page(
     changes: Option<&Changes>,
     links: &LinkBase,
 ) -> HtmlPage {
-    let mut programs = BTreeSet::new();
-    for result in &campaign.cells {
-        programs.insert(result.cell.program.as_str());
-    }
-    let about = [
-        campaign.name.clone(),
-        records.manifest.origin.to_string(),
-        pluralize(programs.len(), "program"),
-    ];
+    let about = about(campaign, records);
     let (_, notice) = split_first_sentence(&campaign.summary);
 
     let body = html! {
@@ -54,6 +49,35 @@ pub fn campaign_page(
     };
     let title = format!("{}: {}", campaign.verdict.label(), campaign.name);
     HtmlPage::new(title, body)
+}
+
+/// Renders the page of a campaign that is still running.
+#[must_use]
+pub fn running_campaign_page(
+    campaign: &CampaignDocument,
+    records: &Records,
+    links: &LinkBase,
+) -> HtmlPage {
+    let progress = Progress::of_campaign(records).to_string();
+    let body = html! {
+        div.text {
+            (running_headline(&about(campaign, records), &progress))
+            (run_count_tiles(&campaign.cells))
+            (render_blocks(&running_blocks(campaign), links))
+            (fault_matrix(records))
+        }
+        (table_script())
+    };
+    HtmlPage::new(format!("Running: {}", campaign.name), body)
+}
+
+fn about(campaign: &CampaignDocument, records: &Records) -> [String; 3] {
+    let programs = BTreeSet::from_iter(campaign.cells.iter().map(|result| &result.cell.program));
+    [
+        campaign.name.clone(),
+        records.manifest.origin.to_string(),
+        pluralize(programs.len(), "program"),
+    ]
 }
 
 /// Renders the number of runs with each outcome, as a row of large numbers.
@@ -122,14 +146,16 @@ impl FailureRate {
     }
 }
 
-/// Renders a table of failure rates by workload and enabled fault.
+/// Renders a table of failure rates by program, workload and enabled fault.
 fn fault_matrix(records: &Records) -> Markup {
     // This key sorts before the name of every fault.
     const NO_FAULT: &str = "";
 
-    let mut by_workload: BTreeMap<&str, BTreeMap<&str, FailureRate>> = BTreeMap::new();
+    let mut by_program: BTreeMap<_, BTreeMap<&str, FailureRate>> = BTreeMap::new();
     for (cell, run) in records.non_control_runs() {
-        let rates = by_workload.entry(&cell.workload).or_default();
+        let rates = by_program
+            .entry((&cell.program, &cell.workload))
+            .or_default();
         if run.faults.is_empty() {
             rates.entry(NO_FAULT).or_default().add(run.verdict);
         }
@@ -139,17 +165,17 @@ fn fault_matrix(records: &Records) -> Markup {
     }
 
     let mut faults: BTreeSet<&str> = BTreeSet::new();
-    for rates in by_workload.values() {
+    for rates in by_program.values() {
         faults.extend(rates.keys());
     }
-    let mut head = vec!["workload"];
+    let mut head = vec!["program", "workload"];
     for &fault in &faults {
         head.push(if fault == NO_FAULT { "no fault" } else { fault });
     }
 
     let mut rows = Vec::new();
-    for (workload, rates) in &by_workload {
-        let mut row = vec![Cell::new(workload)];
+    for ((program, workload), rates) in &by_program {
+        let mut row = vec![Cell::new(program), Cell::new(workload)];
         for fault in &faults {
             let content = match rates.get(fault) {
                 Some(rate) => rate.render(),

@@ -7,7 +7,7 @@ use checker::Verdict;
 use maud::{Markup, html};
 
 use super::blocks::render_rows;
-use super::item_evidence::item_evidence;
+use super::item_evidence::{item_evidence, remove_log_paths};
 use super::layout::{LinkBase, command_block, headline, render_code_spans, verdict_bar};
 use super::page::HtmlPage;
 use super::run::uncaught_notice;
@@ -32,8 +32,12 @@ pub fn student_grade_page(
         "This score covers only the visible items. The suite also has hidden items, which are not \
          shown.",
     );
+    let mut visible = grade.without_hidden_items();
+    if grade.student_args.is_some() {
+        remove_log_paths(&mut visible.items);
+    }
     let page = GradePage {
-        grade: &grade.without_hidden_items(),
+        grade: &visible,
         links: grade.student_args.is_none().then_some(links),
         read_trace,
     };

@@ -3,7 +3,7 @@
 use checker::report::Anomaly;
 use maud::{Markup, html};
 
-use super::layout::{log_block, render_code_spans};
+use super::layout::{log_block, render_code_spans, split_first_sentence};
 use super::run::{node_state, state_title};
 use super::sequence::{render_excerpt, render_whole_run};
 use super::table::{Cell, Controls, table};
@@ -38,6 +38,38 @@ pub(super) fn item_evidence(
         (log_block(stderr_title(item), &stderr))
         @if let Some(run) = run { (run_evidence(run, trace)) }
     }
+}
+
+/// Removes the sentences that refer to the logs of a run, for a reader who does not get them.
+pub(super) fn remove_log_paths(items: &mut [ItemResult]) {
+    for item in items {
+        remove_log_sentences(&mut item.note);
+        remove_log_paths(&mut item.items);
+        for check in item.runs.iter_mut().flat_map(|run| &mut run.checks) {
+            for steps in check.anomalies.iter_mut().map(|anomaly| &mut anomaly.steps) {
+                steps.retain(|step| !names_log(&step.text));
+            }
+        }
+    }
+}
+
+fn names_log(sentence: &str) -> bool {
+    sentence.contains(".stderr.log")
+}
+
+/// Keeps the first sentence in any case, because it states the failure.
+fn remove_log_sentences(text: &mut String) {
+    if !names_log(text) {
+        return;
+    }
+    let (first, mut rest) = split_first_sentence(text);
+    let mut kept = vec![first];
+    while !rest.is_empty() {
+        let (sentence, later) = split_first_sentence(rest);
+        kept.extend((!names_log(sentence)).then_some(sentence));
+        rest = later;
+    }
+    *text = kept.join(" ");
 }
 
 /// Renders the first anomaly of the smallest run that fails like `original`, and the stderr that is

@@ -83,10 +83,30 @@ pub(super) fn headline(about: &[String], verdict: Verdict, text: &str) -> Markup
     }
 }
 
-/// Splits `text` into its first sentence and the remaining ones.
+/// Splits `text` into its first sentence and the remaining ones. A period within a quoted value or
+/// within code ends no sentence.
 pub(super) fn split_first_sentence(text: &str) -> (&str, &str) {
-    let end = text.find(". ").map_or(text.len(), |period| period + 1);
-    (&text[..end], text[end..].trim_start())
+    let mut open_quote = None;
+    let mut characters = text.char_indices();
+    while let Some((offset, character)) = characters.next() {
+        let rest = &text[offset + character.len_utf8()..];
+        match (open_quote, character) {
+            (None, '.') if rest.starts_with(' ') => return (&text[..=offset], rest.trim_start()),
+            (None, '"' | '`') if rest.contains(character) => open_quote = Some(character),
+            (Some('"'), '\\') => drop(characters.next()),
+            (Some(quote), _) if quote == character => open_quote = None,
+            _ => {}
+        }
+    }
+    (text, "")
+}
+
+/// Renders the header of a result that a command is still writing.
+pub(super) fn running_headline(about: &[String], text: &str) -> Markup {
+    html! {
+        (about_line(about))
+        h1 { span.running { "RUNNING: " } (text) }
+    }
 }
 
 /// Renders a line of metadata. The first fact is emphasized.
@@ -139,8 +159,12 @@ pub(super) fn badge(verdict: Verdict) -> Markup {
     html! { span class={ "badge " (verdict.as_str()) } { (verdict.label()) } }
 }
 
-/// Renders `text`, converting spans between backticks to `<code>` elements.
+/// Renders `text`, converting spans between backticks to `<code>` elements. If the backticks do
+/// not pair up, one is part of a name or a value, and all stay.
 pub(super) fn render_code_spans(text: &str) -> Markup {
+    if text.matches('`').count() % 2 == 1 {
+        return render_words(text);
+    }
     html! {
         @for (index, part) in text.split('`').enumerate() {
             @if index % 2 == 1 { code { (part) } } @else { (render_words(part)) }
@@ -154,6 +178,24 @@ fn render_words(text: &str) -> Markup {
         @for (index, word) in text.split(' ').enumerate() {
             @if index > 0 { " " }
             @if word.len() > 1 && word.contains('-') { span.word { (word) } } @else { (word) }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sentence_does_not_end_within_a_value() {
+        for first in [
+            r#"It returned "Dr. No"."#,
+            r#"It returned "a \". b"."#,
+            "Run `ls . ..`.",
+            r#"A " is missing."#,
+        ] {
+            let text = format!("{first} Why?");
+            assert_eq!(split_first_sentence(&text), (first, "Why?"));
         }
     }
 }

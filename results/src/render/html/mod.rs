@@ -1,7 +1,7 @@
 //! HTML reports. Each is a single self-contained file.
 //!
 //! - `page`, `layout`, `blocks`, `table`, `chart`: the elements that all pages share.
-//! - `run`, `history`, `grade`, `class`, `campaign`: one module per kind of report.
+//! - `run`, `history`, `grade`, `class`, `campaign`, `comparison`: one module per kind of report.
 //! - `dashboard`: the pages of `splitbrain serve` that list results.
 //! - `performance`: the latency and throughput plots.
 //! - `viewer`, `data`, `script/`: the interactive viewer for messages and operations. The trace is
@@ -11,6 +11,7 @@ mod blocks;
 mod campaign;
 mod chart;
 mod class;
+mod comparison;
 mod cycle;
 mod dashboard;
 mod data;
@@ -22,14 +23,17 @@ mod page;
 mod performance;
 mod run;
 mod sequence;
+mod smallest;
 mod table;
 mod viewer;
 
-pub use campaign::campaign_page;
-pub use class::class_page;
+pub use campaign::{campaign_page, running_campaign_page};
+pub use class::{class_page, running_class_page};
+pub use comparison::comparison_page;
 pub use dashboard::{Dashboard, DashboardQuery};
 pub use grade::{staff_grade_page, student_grade_page};
 pub use history::history_page;
 pub use layout::LinkBase;
 pub use page::{HtmlPage, Navigation};
 pub use run::run_page;
+pub use smallest::SmallestRun;

@@ -2,16 +2,14 @@
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-use super::layout::render_code_spans;
-use crate::quote::escape_and_truncate_middle;
+use super::layout::{render_code_spans, running_headline};
+use crate::quote::escape_control;
 
 const STYLE: &str = include_str!("page.css");
-/// Blocks all external resources, even if program output manages to inject markup.
+/// Blocks all external resources, even if program output manages to inject markup. An export
+/// recognizes an earlier page by the end of this text.
 const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; \
-    script-src 'unsafe-inline'; img-src data:; form-action 'self'";
-/// Reloads the page every few seconds, unless the reader is filling in a form.
-const RELOAD_SCRIPT: &str =
-    "setInterval(() => document.activeElement.matches('input, select') || location.reload(), 3000)";
+    script-src 'unsafe-inline'; img-src data:; connect-src 'self'; form-action 'self'";
 
 /// The title and the contents of a page.
 #[derive(Debug)]
@@ -35,6 +33,13 @@ impl HtmlPage {
         Self::new(title, body)
     }
 
+    /// Creates the page of a run or a grade that has no result yet.
+    #[must_use]
+    pub fn running() -> Self {
+        let headline = running_headline(&[], "The result will appear here.");
+        Self::new("Running", html! { div.text { (headline) } })
+    }
+
     /// Renders the complete document, as it is saved to a file.
     #[must_use]
     pub fn render(&self) -> String {
@@ -44,7 +49,8 @@ impl HtmlPage {
     /// Renders the complete document for a server, whose front page has the URL `front_page`.
     #[must_use]
     pub fn render_with_navigation(&self, navigation: &Navigation, front_page: &str) -> String {
-        self.render_below(&navigation.render(front_page))
+        let version = blake3::hash(self.body.0.as_bytes()).to_hex();
+        self.render_below(&navigation.render(front_page, &version))
     }
 
     fn render_below(&self, bar: &Markup) -> String {
@@ -74,31 +80,31 @@ pub struct Navigation {
     pub trail: Vec<(String, String)>,
     /// The label and the URL of related pages.
     pub related: Vec<(String, String)>,
-    /// Whether the result is still being written, so that the page should reload itself.
+    /// Whether the page may change, so that it should keep itself current.
     pub is_live: bool,
 }
 
 impl Navigation {
-    fn render(&self, front_page: &str) -> Markup {
+    /// Renders the bar of a page. `version` changes with the contents of the page.
+    fn render(&self, front_page: &str, version: &str) -> Markup {
         html! {
-            nav.bar aria-label="Site" data-live[self.is_live] {
+            nav.bar aria-label="Site" data-live=[self.is_live.then_some(version)] {
                 span.trail {
                     a href=(front_page) { b { "Splitbrain" } }
                     (navigation_links(&self.trail, front_page))
                 }
                 span { (navigation_links(&self.related, front_page)) }
             }
-            @if self.is_live { script { (PreEscaped(RELOAD_SCRIPT)) } }
+            @if self.is_live { script { (PreEscaped(include_str!("script/live.js"))) } }
         }
     }
 }
 
 /// Renders a link for each label and URL.
 fn navigation_links(links: &[(String, String)], front_page: &str) -> Markup {
-    const MAX_LABEL_CHARS: usize = 40;
     html! {
         @for (label, url) in links {
-            a href={ (front_page) (url) } { (escape_and_truncate_middle(label, MAX_LABEL_CHARS)) }
+            a href={ (front_page) (url) } { (escape_control(label)) }
         }
     }
 }

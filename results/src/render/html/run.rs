@@ -7,22 +7,32 @@ use checker::report::CheckResult;
 use maud::{Markup, html};
 
 use super::cycle::{is_cycle, render_cycle};
-use super::layout::{badge, command_block, headline, log_block, render_code_spans};
+use super::layout::{LinkBase, badge, command_block, headline, log_block, render_code_spans};
 use super::page::HtmlPage;
 use super::performance::render_performance;
 use super::sequence::render_whole_run;
+use super::smallest::SmallestRun;
 use super::table::{Cell, Controls, table};
 use super::viewer::render_viewer;
 use crate::document::{UncaughtError, VerdictDocument};
 use crate::quote::{escape_and_truncate_end, escape_control};
 use crate::render::Style;
 use crate::render::terminal::{render_node_state, trace_excerpt};
+use crate::run_dir::REPORT_FILE;
 use crate::trace::Trace;
 
-/// Renders the HTML report of a run. A failed run opens at its evidence, and a passing one at its
-/// plots.
+/// Renders the HTML report of a run. A failed run opens at its smallest run or else at its
+/// evidence, and a passing one at its plots.
 #[must_use]
-pub fn run_page(run: &VerdictDocument, trace: &Trace) -> HtmlPage {
+pub fn run_page(
+    run: &VerdictDocument,
+    trace: &Trace,
+    smallest: Option<&SmallestRun>,
+    links: &LinkBase,
+) -> HtmlPage {
+    let smallest_url = smallest
+        .and_then(|smallest| links.existing_url(&smallest.page_dir.as_ref()?.join(REPORT_FILE)));
+    let own_smallest = smallest.filter(|smallest| smallest.is_own);
     let seed = format!("seed {}", crate::seed::display(&run.seed));
     let about = [
         run.workload.clone(),
@@ -43,7 +53,9 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> HtmlPage {
             div.actions {
                 (command_block(&run.replay))
                 nav aria-label="Sections" {
-                    @if has_smallest_run(run) { a href="#smallest" { "Smallest run" } }
+                    @if let Some(other) = smallest.filter(|smallest| !smallest.is_own) {
+                        @if let Some(url) = &smallest_url { a href=(url) { (other.origin) } }
+                    }
                     @if has_viewer { a href="#viewer" { "Messages" } }
                     @if !state.is_empty() { a href="#state" { (state_title(run)) } }
                     @if cycle.is_some() { a href="#cycle" { "Cycle" } }
@@ -57,7 +69,6 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> HtmlPage {
     let details = html! {
         div.text {
             @if let Some(error) = &run.evidence.uncaught { (uncaught_notice(error)) }
-            (render_smallest_run(run))
             @if !state.is_empty() {
                 section #state { h2 { (state_title(run)) } pre tabindex="0" { (state) } }
             }
@@ -69,8 +80,14 @@ pub fn run_page(run: &VerdictDocument, trace: &Trace) -> HtmlPage {
     let body = html! {
         @if !has_viewer {
             (header)
-            p.text.soft { "The messages of this run were not kept. The command above repeats it." }
+            p.text.soft {
+                "The messages of this run were not kept."
+                @if !run.replay.is_empty() { " The command above repeats it." }
+            }
             (details)
+        } @else if let Some(smallest) = own_smallest {
+            (header) (render_smallest_run(smallest, smallest_url.as_deref()))
+            div.screen { (render_viewer(trace)) } (details)
         } @else if trace.anomalies.is_empty() {
             (header) (details) div.screen { (render_viewer(trace)) }
         } @else {
@@ -92,21 +109,17 @@ pub(super) fn state_title(run: &VerdictDocument) -> &'static str {
     }
 }
 
-fn has_smallest_run(run: &VerdictDocument) -> bool {
-    run.reduction.is_some() && !run.reported().evidence.sequence.is_empty()
-}
-
-/// Draws the run to which the failure was shrunk.
-fn render_smallest_run(run: &VerdictDocument) -> Markup {
-    let smallest = run.reported();
+/// Draws the run to which the failure was shrunk. `url` leads to its own page.
+fn render_smallest_run(smallest: &SmallestRun, url: Option<&str>) -> Markup {
+    let run = &smallest.run;
     html! {
-        @if let Some(reduction) = run.reduction.as_ref().filter(|_| has_smallest_run(run)) {
-            section #smallest {
-                h2 { "Smallest run" }
-                p.prose { (escape_control(&smallest.headline())) " " (reduction.describe()) }
-                (render_whole_run(&smallest.evidence.sequence))
-                (command_block(&smallest.replay))
-            }
+        section #smallest.text {
+            h2 { "Smallest run" }
+            p.prose { (render_code_spans(&escape_control(&run.headline()))) " " (smallest.origin) }
+            (render_whole_run(&run.evidence.sequence))
+            (command_block(&run.replay))
+            @if let Some(url) = url { p { a href=(url) { "Open the smallest run" } } }
+            h2 { "Original run" }
         }
     }
 }

@@ -7,7 +7,11 @@ use maud::{Markup, PreEscaped, Render, html};
 
 /// Renders the script that makes the tables above it sortable and searchable.
 pub(super) fn table_script() -> Markup {
-    html! { script { (PreEscaped(include_str!("script/tables.js"))) } }
+    const SCRIPT: &str = concat!(
+        include_str!("script/search.js"),
+        include_str!("script/tables.js")
+    );
+    html! { script { (PreEscaped(SCRIPT)) } }
 }
 
 /// The contents of one table cell.

@@ -9,6 +9,7 @@ use crate::trace::Trace;
 const STYLE: &str = include_str!("viewer.css");
 const SCRIPT: &str = concat!(
     include_str!("script/dom.js"),
+    include_str!("script/search.js"),
     include_str!("script/model.js"),
     include_str!("script/rows.js"),
     include_str!("script/diagram.js"),

@@ -53,7 +53,7 @@ impl Grid {
         self
     }
 
-    /// Truncates each row to one line instead of wrapping it.
+    /// Truncates the last column to one line instead of wrapping it.
     pub(super) fn truncate_rows(mut self) -> Self {
         self.truncates_rows = true;
         self
@@ -84,7 +84,12 @@ impl Grid {
             let texts = row
                 .iter()
                 .zip(&widths)
-                .map(|(cell, width)| self.fit_to_width(&cell.text, *width));
+                .enumerate()
+                .map(|(column, (cell, width))| {
+                    // A name that is cut may no longer tell its row from another.
+                    let is_cut = self.truncates_rows && column + 1 == widths.len();
+                    fit_to_width(&cell.text, *width, is_cut)
+                });
             builder.push_record(texts);
         }
 
@@ -107,16 +112,6 @@ impl Grid {
             .lines()
             .map(|line| format!("{:indent$}{}\n", "", line.trim_end()))
             .collect()
-    }
-
-    fn fit_to_width(&self, text: &str, width: usize) -> String {
-        let mut lines = wrap(text, width);
-        if self.truncates_rows && lines.len() > 1 {
-            lines = wrap(text, width - 1);
-            lines.truncate(1);
-            lines[0].push('…');
-        }
-        lines.join("\n")
     }
 
     fn column_widths(&self, columns: usize) -> Vec<usize> {
@@ -172,6 +167,16 @@ impl Grid {
             }
         }
     }
+}
+
+fn fit_to_width(text: &str, width: usize, is_cut: bool) -> String {
+    let mut lines = wrap(text, width);
+    if is_cut && lines.len() > 1 {
+        lines = wrap(text, width - 1);
+        lines.truncate(1);
+        lines[0].push('…');
+    }
+    lines.join("\n")
 }
 
 #[cfg(test)]

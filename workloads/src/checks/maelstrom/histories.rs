@@ -115,7 +115,7 @@ pub(super) fn passes_without_own_writes(
     settings: &Settings,
     history: &History,
 ) -> bool {
-    let mut settings = settings.clone();
+    let mut settings = *settings;
     settings.allowed_anomaly = Some(AnomalyKind::Internal);
     let is_weak = guarantee.level.is_isolation() && !guarantee.level.implies(Level::ReadAtomic);
     is_weak && holds(guarantee, &settings, history)

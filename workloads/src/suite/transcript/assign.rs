@@ -66,8 +66,8 @@ fn match_unordered(candidates: &[Candidates], contested: &[bool], assigned: &mut
     }
 }
 
-/// Continues the search for an augmenting path from `start` at `line`, and reassigns the lines along
-/// it. Returns whether there is one. `takers` has the expected lines that each line matches.
+/// Continues the search for an augmenting path from `start` at `line`, and reassigns the lines
+/// along it. Returns whether there is one. `takers` has the expected lines that each line matches.
 fn augment(
     start: usize,
     line: usize,

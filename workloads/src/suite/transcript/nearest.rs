@@ -7,8 +7,8 @@ use super::difference::differences;
 use super::expected::{ActualLine, ExpectedLine, message_body, response_key};
 use crate::syntax::pattern::OwnedBindings;
 
-/// Maximum numbers of output lines and of missing lines that are considered, which bound the cost of
-/// the search.
+/// Maximum numbers of output lines and of missing lines that are considered, which bound the cost
+/// of the search.
 const MAX_LINES: usize = 500;
 const MAX_MISSING_LINES: usize = 50;
 

@@ -46,7 +46,7 @@ impl FileError {
     /// Creates an error for invalid TOML syntax. Adds a hint if the line has typographic quotes or
     /// looks like JSON or Python.
     pub(super) fn syntax(text: &str, span: &Range<usize>, message: &str) -> Self {
-        let mut error = Self::new(text, span, message.to_owned());
+        let mut error = Self::new(text, span, message);
         let has = |parts: &[&str]| parts.iter().any(|part| error.source_line.contains(part));
         let hint = if has(&["“", "”", "„", "‘", "’"]) {
             ". Replace the typographic quotes with plain quotes (\")"
@@ -72,7 +72,7 @@ impl FileError {
     }
 
     /// Creates an error at the start of the byte range `span` of `text`.
-    pub(super) fn new(text: &str, span: &Range<usize>, message: String) -> Self {
+    pub(super) fn new(text: &str, span: &Range<usize>, message: &str) -> Self {
         let start = text.floor_char_boundary(span.start.min(text.len()));
         let line_start = text[..start].rfind('\n').map_or(0, |newline| newline + 1);
         let source_line = text[line_start..].lines().next().unwrap_or_default();
@@ -80,7 +80,7 @@ impl FileError {
             line: text[..start].matches('\n').count() + 1,
             column: text[line_start..start].chars().count() + 1,
             source_line: source_line.to_owned(),
-            message: truncate(&message, MAX_MESSAGE_CHARS),
+            message: truncate(message, MAX_MESSAGE_CHARS),
         }
     }
 }

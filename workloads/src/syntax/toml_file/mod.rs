@@ -130,7 +130,7 @@ impl<'a> TomlFile<'a> {
     pub(crate) fn error(&mut self, span: Range<usize>, message: impl Into<String>) {
         if self.errors.len() < MAX_ERRORS {
             self.errors
-                .push(FileError::new(self.text, &span, message.into()));
+                .push(FileError::new(self.text, &span, &message.into()));
         }
     }
 

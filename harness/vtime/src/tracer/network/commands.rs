@@ -245,7 +245,7 @@ impl Network {
         }
     }
 
-    /// Handles a reset from the peer. Linux reports one that follows the peer's FIN only to writers.
+    /// Handles a reset from the peer. Linux reports one after the peer's FIN only to writers.
     pub(super) fn reset(&mut self, end: End) {
         let is_half_closed = |state: &TracerEnd| state.has_received_fin && !state.has_seen_eof;
         if self.ends.get(&end).is_some_and(is_half_closed) {

@@ -37,7 +37,7 @@ pub(super) fn sched_yield(world: &mut World, call: &Syscall) -> SyscallAction {
     yield_now(world, call.thread)
 }
 
-/// Sleeps until `deadline_ns`. Because of the timer slack, Linux also sleeps if that has just passed.
+/// Sleeps until `deadline_ns`. With its timer slack, Linux also sleeps if that has just passed.
 fn sleep_until(world: &mut World, id: ThreadId, deadline_ns: TimeNs) -> SyscallAction {
     let now_ns = world.thread_process(id).local_ns;
     if deadline_ns > now_ns {

@@ -50,7 +50,7 @@ static long naps(void) {
     struct timespec none = {0, 0};
     long count = 0;
     for (; !done; count++) MUST(nanosleep(&none, NULL) == 0);
-    return count < 200;
+    return count < 250;
 }
 
 static void *yields_too(void *_) { return (void *)yields(); }

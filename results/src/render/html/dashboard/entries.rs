@@ -6,27 +6,22 @@ use checker::Verdict;
 use maud::{Markup, html};
 
 use super::query::DashboardQuery;
-use crate::outcome::{STAFF_REPORT_FILE, SUBMISSIONS_DIR};
-use crate::quote::{escape_and_truncate_end, escape_and_truncate_middle};
+use crate::outcome::STAFF_REPORT_FILE;
+use crate::progress::Progress;
+use crate::quote::{escape_and_truncate_end, escape_control};
 use crate::render::html::layout::{LinkBase, badge, verdict_bar};
 use crate::render::html::table::{Cell, Controls, table};
-use crate::store::{BatchKind, IndexedBatch, IndexedRun};
+use crate::store::{IndexedBatch, IndexedRun, TIME_FORMAT, format_time};
 
 /// Number of campaigns in a card's history.
 const MAX_CARD_HISTORY: usize = 14;
 
-pub(super) fn format_time(time_ms: i64, format: &str) -> String {
-    let time = jiff::Timestamp::from_millisecond(time_ms).unwrap_or_default();
-    time.to_zoned(jiff::tz::TimeZone::system())
-        .strftime(format)
-        .to_string()
-}
-
 fn batch_url(batch: &IndexedBatch) -> String {
     let links = LinkBase::default();
-    match batch.kind {
-        BatchKind::Grade => links.url(Path::new(&batch.path).join(STAFF_REPORT_FILE)),
-        _ => links.report_url(&batch.path),
+    if batch.has_staff_page {
+        links.url(Path::new(&batch.path).join(STAFF_REPORT_FILE))
+    } else {
+        links.report_url(&batch.path)
     }
 }
 
@@ -48,14 +43,16 @@ pub(super) fn campaign_card(history: &[&IndexedBatch]) -> Markup {
 /// Renders a link to a campaign as the symbol of its verdict.
 fn campaign_chip(batch: &IndexedBatch) -> Markup {
     let verdict = batch.verdict.unwrap_or(Verdict::Unknown);
+    let class = batch.progress.map_or(verdict.as_str(), |_| "running");
     let symbol = match verdict {
+        _ if batch.progress.is_some() => "…",
         Verdict::Valid => "✓",
         Verdict::Unknown => "?",
         Verdict::Invalid => "✕",
     };
     let title = format!("{}: {}", format_time(batch.time_ms, "%F %R"), batch.summary);
     html! {
-        a class=(verdict) href=(batch_url(batch)) title=(title) aria-label=(title) { (symbol) }
+        a class=(class) href=(batch_url(batch)) title=(title) aria-label=(title) { (symbol) }
     }
 }
 
@@ -67,10 +64,10 @@ fn list_anomalies(batch: &IndexedBatch) -> String {
 /// Renders the verdict of a batch, or its progress if it is still running.
 fn status(batch: &IndexedBatch) -> Markup {
     html! {
-        @if let Some([done, planned]) = batch.progress {
-            span.tag {
+        @if let Some(progress) = batch.progress {
+            span.badge.running {
                 "running"
-                @if planned > 0 { ": " (done) " of " (planned) }
+                @if progress != Progress::Unknown { ": " (progress) }
             }
         } @else if let Some(verdict) = batch.verdict {
             (badge(verdict))
@@ -95,7 +92,7 @@ fn batch_row(batch: &IndexedBatch) -> Vec<Cell> {
 
     let kind: &str = batch.kind.into();
     let name = html! {
-        @if batch.verdict.is_some() {
+        @if batch.verdict.is_some() || batch.progress.is_some() {
             a href=(batch_url(batch)) { (batch.name) }
         } @else {
             (batch.name)
@@ -117,50 +114,46 @@ fn batch_row(batch: &IndexedBatch) -> Vec<Cell> {
         Cell::new(name),
         Cell::number(status(batch), verdict as u8),
         Cell::number(verdict_bar(batch.counts), failed),
-        Cell::number(format_time(batch.time_ms, "%F %R"), batch.time_ms),
+        Cell::number(format_time(batch.time_ms, TIME_FORMAT), batch.time_ms),
         Cell::new(commit),
         Cell::wide(summary),
     ]
 }
 
 pub(super) fn run_row(run: &IndexedRun) -> Vec<Cell> {
+    const MAX_SUMMARY_CHARS: usize = 110;
+
+    let label = escape_control(&run.label()).into_owned();
     let name = html! {
-        @if run.seed.is_empty() { (escape_and_truncate_middle(&run.path, 36)) }
-        @else {
-            a href=(LinkBase::default().report_url(&run.path)) {
-                (escape_and_truncate_middle(&run.workload, 28))
-                ", seed " (crate::seed::display(&run.seed))
-            }
-        }
+        @if run.seed.is_empty() && !run.is_running { (label) }
+        @else { a href=(LinkBase::default().report_url(&run.path)) { (label) } }
+    };
+    let result = html! {
+        @if run.is_running { span.badge.running { (run.status()) } } @else { (badge(run.verdict)) }
     };
     let summary = html! {
         @if run.verdict != Verdict::Valid {
             (run.anomalies.replace(' ', ", ")) " "
-            span.soft { (escape_and_truncate_end(&run.summary, 110)) }
+            span.soft { (escape_and_truncate_end(&run.summary, MAX_SUMMARY_CHARS)) }
         }
     };
     vec![
-        Cell::unbroken(name),
-        Cell::unbroken(badge(run.verdict)),
+        Cell::with_class("name", name),
+        Cell::unbroken(result),
         Cell::new(html! { span.path title=(run.program) { (describe_program(run)) } }),
-        Cell::unbroken(format_time(run.time_ms, "%F %R")),
+        Cell::unbroken(format_time(run.time_ms, TIME_FORMAT)),
         Cell::wide(summary),
     ]
 }
 
-/// Returns the submission and the item that a run belongs to, or else its command without
-/// directories.
+/// Returns the command of a run. Each path keeps the one directory that tells it from its like.
 fn describe_program(run: &IndexedRun) -> String {
-    const MAX_CHARS: usize = 44;
-
-    if let Some((_, path_in_class)) = run.path.rsplit_once(&format!("{SUBMISSIONS_DIR}/")) {
-        return escape_and_truncate_middle(path_in_class, MAX_CHARS);
-    }
-
-    let words: Vec<&str> = run
-        .program
-        .split(' ')
-        .filter_map(|word| word.rsplit('/').next())
-        .collect();
-    escape_and_truncate_middle(&words.join(" "), MAX_CHARS)
+    let shorten = |word: &'_ str| {
+        let start = word
+            .rmatch_indices('/')
+            .nth(1)
+            .map_or(0, |(slash, _)| slash + 1);
+        escape_control(&word[start..]).into_owned()
+    };
+    Vec::from_iter(run.program.split(' ').map(shorten)).join(" ")
 }

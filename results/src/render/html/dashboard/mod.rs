@@ -11,10 +11,11 @@ use checker::formatting::pluralize;
 use maud::{Markup, html};
 
 use super::chart::{Bar, BarChart, verdict_colour};
+use super::layout::command_block;
 use super::page::HtmlPage;
 use super::table::{Controls, table, table_script};
-use crate::store::{BatchKind, IndexedBatch, IndexedNames, RunPage, SortKey};
-use entries::{batch_table, campaign_card, format_time, run_row};
+use crate::store::{BatchKind, IndexedBatch, IndexedNames, RunPage, SortKey, format_time};
+use entries::{batch_table, campaign_card, run_row};
 pub use query::DashboardQuery;
 use query::RUNS_PER_PAGE;
 
@@ -64,6 +65,8 @@ impl Dashboard {
                     }
                     (self.verdict_tiles())
                     (self.run_list())
+                } @else if self.batches.is_empty() && self.runs.total == 0 {
+                    (getting_started())
                 } @else {
                     (self.overview())
                 }
@@ -212,7 +215,7 @@ impl Dashboard {
     fn filter_form(&self) -> Markup {
         let query = &self.query;
         html! {
-            form.filters role="search" {
+            form.filters role="search" autocomplete="off" {
                 input type="hidden" name="view" value="runs";
                 input type="hidden" name="verdict" value=(query.verdict);
                 input type="hidden" name="within" value=(query.within);
@@ -223,6 +226,14 @@ impl Dashboard {
                 button { "Search" }
             }
         }
+    }
+}
+
+fn getting_started() -> Markup {
+    html! {
+        h1 { "No results yet" }
+        p { "Tests, grades and campaigns appear here as they run. To try one:" }
+        (command_block("splitbrain test -w echo --bin splitbrain -- node echo"))
     }
 }
 

@@ -25,6 +25,8 @@ pub struct DashboardQuery {
     pub(super) ascending: bool,
     /// The 0-based page number.
     pub(super) page: u32,
+    /// On the page of a result, the path of the result to compare it with.
+    pub before: String,
 }
 
 impl DashboardQuery {
@@ -38,6 +40,12 @@ impl DashboardQuery {
     #[must_use]
     pub fn history_url(name: &str) -> String {
         format!("?campaign={}", encode(name))
+    }
+
+    /// Returns the query string that compares a result with the one at `path`.
+    #[must_use]
+    pub fn comparison_url(path: &str) -> String {
+        format!("?before={}", encode(path))
     }
 
     /// Returns the filter for the runs on this page.

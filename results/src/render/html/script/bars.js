@@ -3,14 +3,15 @@
 // operation. The x-axis is event order, not time, so every overlap is visible.
 
 const [NEIGHBOURS, LANE_PX, BAR_PX, EVENT_PX, NAMES_PX] = [14, 50, 22, 20, 78];
+const [PHONE_PX, MOST_TIGHT_BARS] = [600, 4];
 
 const opsOfKey = (run, op) => [...run.line.keys()].filter((other) => run.key(other) === run.key(op));
 const barText = (run, op) => `${opName(run, op)}: ${run.text[op]}`;
 const processOf = (run, op) => run.process(op).replace(/^(\d+) on .*/, "$1");
 const hasEnd = (run, op) => ["ok", "fail"].includes(run.outcome[op]);
 
-/** Maps the positions of events to x coordinates, leaving each bar enough width for its label. */
-function placesOf(run, ops) {
+/** Maps the positions of events to x coordinates, leaving each bar enough width for its label if `room` allows. */
+function placesOf(run, ops, room) {
   const ends = new Map(ops.filter((op) => hasEnd(run, op)).map((op) => [run.return[op], op]));
   const places = new Map();
   let x = 0;
@@ -19,12 +20,14 @@ function placesOf(run, ops) {
     const least = op === undefined ? 0 : places.get(run.call[op]) + clamp(barText(run, op).length * CHAR_PX + 16, 120, 260);
     places.set(position, (x = Math.max(x + EVENT_PX, least)));
   }
-  return { places, width: x + 280 };
+  if (x + EVENT_PX <= room) return { places, width: Math.min(x + 280, room) };
+  for (const [position, place] of places) places.set(position, (place * (room - EVENT_PX)) / x);
+  return { places, width: room };
 }
 
 /** Assigns each bar to the row of its process. An indeterminate operation extends to that process's next one. */
-function barsOf(run, ops) {
-  const { places, width } = placesOf(run, ops);
+function barsOf(run, ops, room) {
+  const { places, width } = placesOf(run, ops, room);
   const processes = [...new Set(ops.map((op) => processOf(run, op)))].sort(new Intl.Collator("en", { numeric: true }).compare);
   const bars = ops.map((op) => {
     const next = ops.find((other) => other > op && processOf(run, other) === processOf(run, op));
@@ -61,8 +64,10 @@ function placeInOrder(run, op) {
 function drawBars(run, state, choose) {
   const all = opsOfKey(run, state.op);
   const [at, evidence] = [all.indexOf(state.op), new Set(opsAtLines(run, state.finding?.lines ?? []))];
-  const ops = all.filter((op, other) => Math.abs(other - at) <= NEIGHBOURS || evidence.has(op));
-  const { bars, processes, width, height } = barsOf(run, ops);
+  // A phone has room only for the counterexample, which must then be in sight as a whole.
+  const isTight = $("bars").clientWidth < PHONE_PX && evidence.has(state.op) && evidence.size <= MOST_TIGHT_BARS;
+  const ops = all.filter((op, other) => evidence.has(op) || (!isTight && Math.abs(other - at) <= NEIGHBOURS));
+  const { bars, processes, width, height } = barsOf(run, ops, isTight ? $("bars").clientWidth - NAMES_PX - 2 : Infinity);
   const drawn = bars.map(({ op, left, right, y }) => {
     const tone = evidence.has(op) || run.order[op] < 0 ? "evidence" : "soft";
     const attributes = {
@@ -71,8 +76,8 @@ function drawBars(run, state, choose) {
     };
     return svg("g", attributes,
       rect(left, y, right - left, BAR_PX, run.outcome[op] === "ok" ? tone : `${tone} dashed`),
-      label(left + 7, y + 15, fitted(barText(run, op), right - left - 10), ""),
-      run.order[op] < 0 && label(left, y + BAR_PX + 14, "✕ cannot be linearized", "evidence"));
+      label(left + 7, y + 15, fitted(isTight ? run.text[op] : barText(run, op), right - left - 10), ""),
+      run.order[op] < 0 && label(left, y + BAR_PX + 14, isTight ? "✕" : "✕ cannot be linearized", "evidence"));
   });
   const [box, points] = [$("bars"), linearization(run, bars)];
   const rules = path(processes.map((_, row) => `M0 ${(row + 1) * LANE_PX + 0.5}H${width}`).join(""), "faint");

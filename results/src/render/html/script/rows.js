@@ -54,10 +54,16 @@ function stepsOfSearch(run, { text, party, kind }) {
   const shown = new Uint8Array(run.event.length);
   if (!text && !party && !kind) return shown.fill(1);
   const number = /^-?\d+$/.test(text) && new RegExp(`(^|[^\\w.-])${text}(?![\\d.])`);
+  const matches = matcher(text);
+  // The gist is costly, and adds only words such as `key=1`.
+  const shownText = (message) => [
+    run.names[run.src[message]], "to", run.names[run.dest[message]], opNameOf(run, message), run.body[message],
+    text.includes("=") ? gist(run, message) : "", ...endsOf(run, message).map((step) => fate(run, step)),
+  ].join(" ");
   const fits = run.body.map((body, message) =>
     (!kind || run.kind(message) === kind) &&
     (!party || run.names[run.src[message]] === party || run.names[run.dest[message]] === party) &&
-    (number ? number.test(body) : body.includes(text)));
+    (number ? number.test(body) : !text || matches(shownText(message))));
   return shown.map((_, step) => (run.event[step] < FAULT ? fits[run.about[step]] : run.event[step] === FAULT));
 }
 

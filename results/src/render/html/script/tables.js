@@ -2,27 +2,35 @@
 
 const compareText = new Intl.Collator(undefined, { numeric: true }).compare;
 
-function sortBy(table, header) {
-  const sign = header.ariaSort === "ascending" ? -1 : 1;
+function sortBy(header, order) {
+  const sign = order === "ascending" ? 1 : -1;
   for (const other of header.parentElement.cells) other.ariaSort = null;
-  header.ariaSort = sign > 0 ? "ascending" : "descending";
+  header.ariaSort = order;
   const compare = (...rows) => {
     const [a, b] = rows.map((row) => row.cells[header.cellIndex]);
     return sign * (a.dataset.sort - b.dataset.sort || compareText(a.textContent, b.textContent));
   };
-  table.tBodies[0].append(...[...table.tBodies[0].rows].sort(compare));
+  const [body] = header.closest("table").tBodies;
+  body.append(...[...body.rows].sort(compare));
 }
 
-for (const button of document.querySelectorAll("table.sortable th > button")) {
-  button.onclick = () => sortBy(button.closest("table"), button.parentElement);
-}
-for (const box of document.querySelectorAll("input.search")) {
-  box.oninput = () => {
-    const words = box.value.toLowerCase().split(/\s+/);
+function filterTables() {
+  for (const box of document.querySelectorAll("input.search")) {
+    const matches = matcher(box.value);
     for (const row of box.nextElementSibling.tBodies[0].rows) {
-      const text = [...row.cells].map((cell) => cell.textContent).join(" ").toLowerCase();
-      row.hidden = !words.every((word) => text.includes(word));
+      row.hidden = box.value !== "" && !matches([...row.cells].map((cell) => cell.textContent).join(" "));
     }
-  };
+  }
 }
+
+addEventListener("click", ({ target }) => {
+  const header = target.closest("table.sortable th > button")?.parentElement;
+  if (header) sortBy(header, header.ariaSort === "ascending" ? "descending" : "ascending");
+});
+addEventListener("input", filterTables);
+// On the way back, a browser restores the controls as the reader left them.
+addEventListener("pageshow", () => {
+  for (const form of document.forms) form.reset();
+  filterTables();
+});
 document.body.dataset.readyMs = Math.round(performance.now());
