@@ -77,11 +77,12 @@ async function resultPages() {
   spawnSync("sh", [fileURLToPath(new URL("results.sh", import.meta.url))], { env });
   await open("runs/raft/report.html", { width: 1200 });
   await screenshot("plots.png", 800, 1);
-  await open("runs/class/report.html", { width: 1200 });
-  await screenshot("class.png", 820, 1);
+  await open("runs/class/report.html", { width: 1400 });
+  await screenshot("class.png", 1060, 1);
   const server = spawn("splitbrain", ["serve", "--port", "0"], { env });
   try {
     await open(`${await once(server.stdout, "data")}`.trim(), { width: 1200 });
+    while (await value("document.querySelector('.notice') !== null")) await value("new Promise(requestAnimationFrame)");
     await screenshot("dashboard.png", 860, 1);
   } finally {
     server.kill();
