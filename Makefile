@@ -7,15 +7,15 @@ SHELL := /bin/bash
 
 CARGO ?= cargo
 # Tools are pinned, so that a new release cannot break an old commit.
-MKDOCS_MATERIAL_VERSION := 9.8.3
+MKDOCS_MATERIAL_VERSION := 9.8.4
 RUFF_VERSION := 0.17.8
 MYPY_VERSION := 2.5.0
 SHELLCHECK_PY_VERSION := 0.12.0.1
-# ESLint 10 does not run on Node.js 18, which Debian 12 has.
-ESLINT_VERSION := 9.39.5
+ESLINT_VERSION := 10.17.0
+ESLINT_JS_VERSION := 10.0.1
 GLOBALS_VERSION := 17.16.0
 PYPI_LINTERS := target/tools/lint-$(RUFF_VERSION)-$(MYPY_VERSION)-$(SHELLCHECK_PY_VERSION)
-NPM_LINTERS := target/tools/eslint-$(ESLINT_VERSION)-$(GLOBALS_VERSION)
+NPM_LINTERS := target/tools/eslint-$(ESLINT_VERSION)-$(ESLINT_JS_VERSION)-$(GLOBALS_VERSION)
 SPLITBRAIN := target/release/splitbrain
 # Target architecture for `make dist`: the host's, or aarch64.
 ARCH := $(shell uname -m)
@@ -75,9 +75,11 @@ $(PYPI_LINTERS)/installed:
 
 $(NPM_LINTERS)/installed:
 	@.ci/setup lint
+	@[[ $$(node --print 'parseInt(process.versions.node)') -ge 26 ]] || \
+		{ echo "setup: the linters need Node.js 26 or later, from https://nodejs.org"; exit 1; }
 	@echo "setup: installing ESLint into target/tools (npm install)"
 	@npm install --prefix $(@D) --loglevel=error --no-audit --no-fund --ignore-scripts \
-		eslint@$(ESLINT_VERSION) @eslint/js@$(ESLINT_VERSION) globals@$(GLOBALS_VERSION)
+		eslint@$(ESLINT_VERSION) @eslint/js@$(ESLINT_JS_VERSION) globals@$(GLOBALS_VERSION)
 	@touch $@
 
 docs: ## Regenerate the reference pages, and the command output shown in the documentation

@@ -3,7 +3,7 @@
 #
 #   docker build -t splitbrain -f packaging/Dockerfile .
 
-FROM rust:1.95-slim-trixie AS build
+FROM rust:1.100-slim-trixie AS build
 WORKDIR /source
 COPY . .
 RUN cargo build --release --locked -p splitbrain --bin splitbrain

@@ -13,10 +13,13 @@ jobs:
     timeout-minutes: 90
     # The gate installs Debian packages, and the sandbox tests need namespaces.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
       - run: rustup component add clippy rustfmt
       - uses: taiki-e/install-action@nextest
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: .ci/run

@@ -25,7 +25,7 @@ jobs:
     timeout-minutes: 60
     # The jobs install Debian packages, and need root and namespaces.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
@@ -33,6 +33,9 @@ jobs:
           # The benchmark builds an earlier commit.
           fetch-depth: 0
       - uses: taiki-e/install-action@nextest
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v3
       - run: git config --global --add safe.directory '*'
       - run: apt-get -q update && make nightly JOB=${{ matrix.job }}

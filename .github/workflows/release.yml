@@ -16,7 +16,7 @@ jobs:
     runs-on: ${{ matrix.runner }}
     # The toolchain of the gate.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5

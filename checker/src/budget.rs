@@ -174,7 +174,7 @@ impl StepCounter<'_> {
     /// drains the counter, so that all later work stops too.
     fn take(&self, steps: u64) -> u64 {
         let subtract = |left: u64| Some(left.saturating_sub(steps));
-        let before = self.remaining.fetch_update(Relaxed, Relaxed, subtract);
+        let before = self.remaining.try_update(Relaxed, Relaxed, subtract);
         before.map_or(0, |before| before.min(steps))
     }
 }

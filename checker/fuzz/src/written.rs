@@ -129,11 +129,11 @@ impl FuzzCase {
         let mut processes: [Process; PROCESSES] =
             std::array::from_fn(|id| Process { id, pending: None });
         let mut op_count = 0;
-        for chunk in events.chunks_exact(3) {
+        for &[target, choice, value] in events.as_chunks().0 {
             let event = EventBytes {
-                target: chunk[0].into(),
-                choice: chunk[1].into(),
-                value: chunk[2].into(),
+                target: target.into(),
+                choice: choice.into(),
+                value: value.into(),
             };
             let process = &mut processes[event.target % PROCESSES];
             if let Some(pending) = process.pending.take() {

@@ -233,7 +233,7 @@ impl FenwickTree {
         let mut node = index + 1;
         while node < self.sums.len() {
             self.sums[node] += 1;
-            node += lowest_bit(node);
+            node += node.isolate_lowest_one();
         }
     }
 
@@ -242,13 +242,8 @@ impl FenwickTree {
         let mut sum = 0;
         while node > 0 {
             sum += self.sums[node];
-            node -= lowest_bit(node);
+            node -= node.isolate_lowest_one();
         }
         sum
     }
-}
-
-/// Clears all set bits but the lowest.
-fn lowest_bit(number: usize) -> usize {
-    number & number.wrapping_neg()
 }

@@ -46,7 +46,7 @@ impl ListArena {
 
         while let Some(&candidate) = self.by_hash.get(&hash) {
             if let Decoded::List(range) = candidate.decode()
-                && self.items[range.clone()] == *items
+                && self.items[range] == *items
             {
                 return candidate;
             }

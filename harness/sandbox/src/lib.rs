@@ -18,13 +18,13 @@
 )]
 
 // System call arguments are assumed to be 64-bit, and seccompiler reads them as little-endian.
-cfg_if::cfg_if! {
-    if #[cfg(all(
+cfg_select! {
+    all(
         target_os = "linux",
         target_pointer_width = "64",
         target_endian = "little",
         not(feature = "portable"),
-    ))] {
+    ) => {
         mod account;
         mod filter;
         mod layers;
@@ -41,7 +41,8 @@ cfg_if::cfg_if! {
         pub use linux::{IS_SUPPORTED, Sandbox};
         use linux::{path_to_cstring, write_kernel_file};
         pub use namespaces::{ForkResult, InitProcess};
-    } else {
+    }
+    _ => {
         mod unsupported;
         #[expect(dead_code, reason = "nothing is enforced")]
         mod layers;

@@ -288,7 +288,7 @@ fn complete_record(planned: RunRecord, run: &VerdictDocument) -> RunRecord {
     for (key, summary) in run.findings() {
         let summary = match &run.evidence.uncaught {
             Some(error) => format!("{error} {summary}"),
-            None => summary.to_owned(),
+            None => summary,
         };
         anomalies.insert(shorten_key(key), shorten(&summary));
     }

@@ -38,7 +38,6 @@ use crate::program::fingerprint::record_output;
 use args::{Cli, Command};
 
 /// Parses the command line, runs the subcommand and returns its exit code.
-#[must_use]
 pub fn main() -> ExitCode {
     std::panic::set_hook(Box::new(terminal::print_panic));
     // Exits with code 2 on a usage error, and with code 0 after printing help or the version.

@@ -5,9 +5,9 @@ use std::io;
 use std::path::Path;
 
 use results::Exit;
+use results::run_dir::walk_tree;
 use sandbox::lookup;
 use toml::{Table, Value, toml};
-use walkdir::WalkDir;
 use workloads::scenario::escape_variables;
 use workloads::suite::RunItem;
 use workloads::{Scenario, extend_scenario, resolve_scenario};
@@ -151,7 +151,7 @@ fn read_tree(
 
     let is_hidden =
         |entry: &walkdir::DirEntry| entry.file_name().as_encoded_bytes().starts_with(b".");
-    let entries = WalkDir::new(dir.join(name))
+    let entries = walk_tree(dir.join(name))
         .follow_links(true)
         .into_iter()
         .filter_entry(|entry| {

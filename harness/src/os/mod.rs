@@ -26,11 +26,12 @@ use nix::unistd::Pid;
 pub use real_deadline::Deadline;
 pub(crate) use sandbox::lookup::dir_entries;
 
-cfg_if::cfg_if! {
-    if #[cfg(all(target_os = "linux", not(feature = "portable")))] {
+cfg_select! {
+    all(target_os = "linux", not(feature = "portable")) => {
         mod linux;
         use linux as backend;
-    } else {
+    }
+    _ => {
         mod portable;
         use portable as backend;
     }

@@ -7,7 +7,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use checker::formatting::format_truncated_list;
-use walkdir::{DirEntry, WalkDir};
+use results::run_dir::walk_tree;
+use walkdir::DirEntry;
 
 use super::bundle::Bundle;
 use super::error::{PrepareError, PrepareErrorKind};
@@ -236,7 +237,7 @@ pub(super) fn find_matching(project: &Project, pattern: &str) -> Result<SourceFi
 
     if files.is_empty() {
         // The first search skips build output, such as `target/release/`.
-        let mut all_entries = WalkDir::new(&project.root).sort_by_file_name().into_iter();
+        let mut all_entries = walk_tree(&project.root).sort_by_file_name().into_iter();
         files = search(project, &glob, &mut all_entries);
     }
 
@@ -272,7 +273,7 @@ fn check_language(project: &Project, file: SourceFile) -> Result<SourceFile, Pre
 fn search(
     project: &Project,
     glob: &PathPattern,
-    entries: &mut dyn Iterator<Item = walkdir::Result<DirEntry>>,
+    entries: &mut dyn Iterator<Item = Result<DirEntry, walkdir::Error>>,
 ) -> Vec<SourceFile> {
     entries
         .take(MAX_SEARCHED)

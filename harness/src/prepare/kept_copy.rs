@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
+use results::run_dir::walk_tree;
 use results::run_dir::{
     PROGRAMS_ARCHIVE, PROGRAMS_DIR, REMOVED_FILE, disk_usage, open_regular_file, remove_tree,
     trim_to_size,
@@ -17,7 +18,7 @@ use results::run_dir::{
 use results::untrusted::UntrustedDir;
 use sandbox::lookup;
 use tar::{Header, HeaderMode};
-use walkdir::{DirEntry, WalkDir};
+use walkdir::DirEntry;
 
 use super::build::CacheEntry;
 use super::upload::MAX_BYTES;
@@ -62,7 +63,7 @@ pub(crate) fn save(workspace: &Path, results_dir: &Path, max_bytes: u64) -> io::
     let file = File::create(results_dir.join(PROGRAMS_ARCHIVE))?;
     let mut archive = tar::Builder::new(GzEncoder::new(file, Compression::fast()));
     // The submission can make its own files unreadable, which spoils only its replays.
-    for entry in WalkDir::new(&copy).min_depth(1).into_iter().flatten() {
+    for entry in walk_tree(&copy).min_depth(1).into_iter().flatten() {
         let name = entry.path().strip_prefix(&copy);
         let name = name.expect("the walk stays below its root");
         append(&mut archive, &source, name, &entry)?;
@@ -76,7 +77,7 @@ fn append(
     name: &Path,
     entry: &DirEntry,
 ) -> io::Result<()> {
-    let Ok(metadata) = entry.metadata() else {
+    let Ok(metadata) = entry.path().symlink_metadata() else {
         return Ok(());
     };
     let mut header = Header::new_gnu();

@@ -2,8 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
+use results::run_dir::walk_tree;
 use sandbox::lookup;
-use walkdir::{DirEntry, WalkDir};
+use walkdir::DirEntry;
 
 use super::language::{Language, has_extension};
 use super::project::{java_package, read_source};
@@ -55,7 +56,7 @@ fn nearby_files(dir: &Path, language: Language) -> Vec<PathBuf> {
         _ => false,
     };
 
-    WalkDir::new(dir)
+    walk_tree(dir)
         .max_depth(max_depth)
         .sort_by_file_name()
         .into_iter()

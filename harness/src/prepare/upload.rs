@@ -4,9 +4,10 @@ use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
+use results::run_dir::walk_tree;
 use sandbox::lookup;
 use serde::{Deserialize, Serialize};
-use walkdir::{DirEntry, WalkDir};
+use walkdir::DirEntry;
 
 use super::is_archive;
 use super::language::{Language, has_extension};
@@ -103,8 +104,8 @@ pub fn decode_name(name: &OsStr) -> String {
 
 /// Walks `root` in sorted order, including `root` itself. Skips clutter and the results of tests,
 /// and does not follow symbolic links.
-pub(super) fn walk(root: &Path) -> impl Iterator<Item = walkdir::Result<DirEntry>> {
-    WalkDir::new(root)
+pub(super) fn walk(root: &Path) -> impl Iterator<Item = Result<DirEntry, walkdir::Error>> {
+    walk_tree(root)
         .follow_root_links(false)
         .sort_by_file_name()
         .into_iter()

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use results::VerdictDocument;
 use results::run_dir::NODES_DIR;
-use walkdir::WalkDir;
+use results::run_dir::walk_tree;
 use workloads::campaign::{Calibrator, Profile, Timing};
 use workloads::event::{Event, NodeEventKind};
 use workloads::random::Seed;
@@ -171,7 +171,7 @@ pub(crate) async fn profile(
 }
 
 fn has_data(dir: &Path) -> bool {
-    WalkDir::new(dir)
+    walk_tree(dir)
         .into_iter()
         .filter_map(|entry| entry.ok()?.metadata().ok())
         .any(|file| file.is_file() && file.len() > 0)

@@ -53,7 +53,8 @@ pub(super) fn create_run_dir(
         RunLocation::Exact(path) | RunLocation::Unabridged(path) => RunDir::create_at(path)?,
         RunLocation::UnderRoot(root) => {
             let seed = results::seed::display(&plan.seed);
-            let directory = RunDir::create(root, &scenario.name, &jiff::Zoned::now(), &seed)?;
+            let directory =
+                RunDir::create(root, &scenario.name, &jiff::ZonedDateTime::now(), &seed)?;
             keep_from_pruning(directory.path());
             directory
         }

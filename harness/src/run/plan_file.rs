@@ -161,7 +161,9 @@ pub(crate) fn load(path: &Path, workload_text: Option<String>) -> Result<StoredP
 /// runs, and all other JSON files except Splitbrain's results.
 pub(crate) fn find(path: &Path) -> std::io::Result<Vec<PathBuf>> {
     let mut plans = Vec::new();
-    let mut entries = walkdir::WalkDir::new(path).sort_by_file_name().into_iter();
+    let mut entries = results::run_dir::walk_tree(path)
+        .sort_by_file_name()
+        .into_iter();
     while let Some(entry) = entries.next() {
         let entry = entry?;
         let path = entry.path();

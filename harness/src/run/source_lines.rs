@@ -4,8 +4,8 @@ use std::path::Path;
 
 use checker::formatting::truncate;
 use results::VerdictDocument;
+use results::run_dir::walk_tree;
 use results::untrusted::UntrustedDir;
-use walkdir::WalkDir;
 
 use crate::program::Settings;
 use crate::program::files::is_own_code;
@@ -42,7 +42,7 @@ fn read_line(project: &Path, location: &str) -> Option<String> {
     let (name, number) = location.rsplit_once(':')?;
     let index = number.parse::<usize>().ok()?.checked_sub(1)?;
 
-    let mut files = WalkDir::new(project)
+    let mut files = walk_tree(project)
         .min_depth(1)
         .into_iter()
         .filter_entry(is_own_code)

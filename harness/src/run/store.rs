@@ -13,8 +13,8 @@ use crate::program::fingerprint::is_recorded_output;
 
 /// Returns the current date and time.
 #[expect(clippy::disallowed_methods, reason = "results are named by date")]
-pub(crate) fn now() -> jiff::Zoned {
-    jiff::Zoned::now()
+pub(crate) fn now() -> jiff::ZonedDateTime {
+    jiff::ZonedDateTime::now()
 }
 
 /// Returns `given`, or else creates a result directory in the store.

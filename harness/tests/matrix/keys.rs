@@ -54,7 +54,7 @@ fn shipped_files() -> Vec<InputFile> {
     let mut files = Vec::new();
     for (format, dir) in dirs {
         let root = support::repo_root().join("workloads").join(dir);
-        for entry in walkdir::WalkDir::new(root).sort_by_file_name() {
+        for entry in results::run_dir::walk_tree(root).sort_by_file_name() {
             let path = entry.expect("a readable directory").into_path();
             if path.extension() == Some("toml".as_ref()) {
                 let text = std::fs::read_to_string(path).expect("a file");

@@ -5,11 +5,11 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use results::run_dir::walk_tree;
 use serde_json::Value;
 use support::host::{self, Feature, is_root};
 use support::test_env::TestEnv;
 use support::{CommandExt, Output, Skip, binary};
-use walkdir::WalkDir;
 
 /// The secret in the suite and in `../private/secret`.
 pub(super) const CANARY: &str = "CANARY7f3a";
@@ -240,7 +240,7 @@ impl Course {
         );
 
         assert!(self.path(results).exists());
-        for entry in WalkDir::new(self.path(results)).into_iter().flatten() {
+        for entry in walk_tree(self.path(results)).into_iter().flatten() {
             if entry.file_type().is_file() {
                 let bytes = fs::read(entry.path()).unwrap();
                 assert_eq!(

@@ -33,8 +33,8 @@ mod host;
 mod layer;
 mod switch;
 
-cfg_if::cfg_if! {
-    if #[cfg(virtual_time)] {
+cfg_select! {
+    virtual_time => {
         mod arch;
         mod image;
         mod host_time;
@@ -50,7 +50,8 @@ cfg_if::cfg_if! {
         pub use probe::probe;
         pub use time_slice::TimeSlice;
         pub use tracer::{Stats, World};
-    } else {
+    }
+    _ => {
         mod unsupported;
         mod model {
             pub(crate) mod determinism;

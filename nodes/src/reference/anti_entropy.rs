@@ -153,7 +153,7 @@ fn hash<'a>(elements: impl IntoIterator<Item = &'a Element>) -> u64 {
     let mut hash = FNV_OFFSET_BASIS;
     for element in elements {
         let json = element.to_value().to_string();
-        for byte in json.bytes().chain([b'\n']) {
+        for byte in json.bytes().chain(*b"\n") {
             hash = (hash ^ u64::from(byte)).wrapping_mul(FNV_PRIME);
         }
     }

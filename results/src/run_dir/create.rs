@@ -20,7 +20,7 @@ pub const IGNORE_TEXT: &str = "# Created by Splitbrain.\n*\n";
 pub fn create_unique_dir(
     root: &Path,
     workload: &str,
-    now: &jiff::Zoned,
+    now: &jiff::ZonedDateTime,
     seed: &str,
 ) -> Result<PathBuf, RunDirError> {
     let is_new_store = fs::create_dir(root).is_ok();

@@ -3,9 +3,8 @@
 use std::path::Path;
 use std::{fs, io};
 
-use walkdir::WalkDir;
-
 use super::is_present;
+use super::walk_tree;
 
 /// Gives `to` a hard link to, or else a copy of, each regular file below `from` that it lacks.
 /// Symbolic links are not followed on either side.
@@ -16,7 +15,7 @@ use super::is_present;
 /// Missing and forbidden files are skipped, because a program can make its own unreadable.
 pub fn link_tree(from: &Path, to: &Path) -> io::Result<()> {
     let mut first_error = Ok(());
-    for entry in WalkDir::new(from).follow_root_links(false) {
+    for entry in walk_tree(from).follow_root_links(false) {
         let entry = match entry.map_err(io::Error::from) {
             Ok(entry) => entry,
             Err(error) if is_inaccessible(&error) => continue,

@@ -32,6 +32,7 @@ mod traffic;
 mod trim;
 mod usage;
 mod validate;
+mod walk;
 
 use std::path::{Path, PathBuf};
 
@@ -70,6 +71,7 @@ pub use stored::{START_DIR, read_verdict, replay_command, write_verdict};
 pub use trim::{remove_and_list, trim_to_size};
 pub use usage::{SizeError, check_size, disk_usage, tree_entries};
 pub(crate) use validate::validate_history_line;
+pub use walk::walk_tree;
 
 /// File name of the plan, which holds everything that is decided before the run starts.
 pub const PLAN_FILE: &str = "plan.json";
@@ -134,7 +136,7 @@ impl RunDir {
     pub fn create(
         root: &Path,
         workload: &str,
-        now: &jiff::Zoned,
+        now: &jiff::ZonedDateTime,
         seed: &str,
     ) -> Result<Self, RunDirError> {
         let path = create_unique_dir(root, workload, now, seed)?;

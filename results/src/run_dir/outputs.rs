@@ -10,12 +10,11 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use percent_encoding::{AsciiSet, CONTROLS, percent_encode};
-use walkdir::WalkDir;
-
 use super::trim::MAX_DEPTH;
+use super::walk_tree;
 use super::{make_writable, remove_tree};
 use crate::untrusted::UntrustedDir;
+use percent_encoding::{AsciiSet, CONTROLS, percent_encode};
 
 /// The end of the name of each stored file.
 pub const SAVED_SUFFIX: &str = ".saved";
@@ -76,7 +75,7 @@ fn retain_below(dir: &Path, depth: usize, is_wanted: &dyn Fn(&Path) -> bool) -> 
 pub fn save_files(from: &Path, to: &Path) -> io::Result<()> {
     let source = UntrustedDir::open(from)?;
     let mut first_error = Ok(());
-    for entry in WalkDir::new(from) {
+    for entry in walk_tree(from) {
         let result = match entry {
             Ok(entry) if entry.file_type().is_file() => {
                 let name = entry.path().strip_prefix(from);
@@ -127,7 +126,7 @@ mod tests {
     use super::*;
 
     fn list(dir: &Path) -> Vec<String> {
-        let entries = WalkDir::new(dir).min_depth(1).sort_by_file_name();
+        let entries = walk_tree(dir).min_depth(1).sort_by_file_name();
         let paths = entries.into_iter().map(|entry| entry.unwrap().into_path());
         paths
             .map(|path| path.strip_prefix(dir).unwrap().display().to_string())

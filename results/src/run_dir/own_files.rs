@@ -370,7 +370,7 @@ mod tests {
     }
 
     fn remaining(dir: &Path) -> Vec<String> {
-        let walk = walkdir::WalkDir::new(dir).sort_by_file_name();
+        let walk = crate::run_dir::walk_tree(dir).sort_by_file_name();
         let files = walk
             .into_iter()
             .flatten()

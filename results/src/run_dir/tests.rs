@@ -5,7 +5,7 @@ use super::journal::JournalWriter;
 use super::*;
 use crate::document::fixtures;
 
-fn now() -> jiff::Zoned {
+fn now() -> jiff::ZonedDateTime {
     "2026-11-21T03:17:45+00:00[UTC]"
         .parse()
         .expect("valid timestamp")

@@ -1,10 +1,11 @@
 //! Measures the disk space of directory trees. Symbolic links are not followed.
 
 use std::io::{self, ErrorKind};
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use walkdir::WalkDir;
+use walkdir::os::unix::MetadataExt;
+
+use super::walk_tree;
 
 /// The minimum size that an entry counts as, so that a size limit also limits the number of files.
 pub(super) const MIN_ENTRY_BYTES: u64 = 4096;
@@ -13,8 +14,8 @@ pub(super) const MIN_ENTRY_BYTES: u64 = 4096;
 pub(super) const BLOCK_BYTES: u64 = 512;
 
 /// Returns the path and the size in bytes of each entry in the tree.
-pub fn tree_entries(dir: &Path) -> impl Iterator<Item = walkdir::Result<(PathBuf, u64)>> {
-    WalkDir::new(dir)
+pub fn tree_entries(dir: &Path) -> impl Iterator<Item = Result<(PathBuf, u64), walkdir::Error>> {
+    walk_tree(dir)
         .follow_root_links(false)
         .into_iter()
         .map(|entry| {

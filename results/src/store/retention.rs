@@ -58,7 +58,9 @@ fn parse_start_time(dir: &Path) -> Option<i64> {
     }
 
     let local_time = jiff::civil::DateTime::strptime("%Y%m%dT%H%M%S", time).ok()?;
-    let zoned_time = local_time.to_zoned(jiff::tz::TimeZone::system()).ok()?;
+    let zoned_time = local_time
+        .to_zoned_datetime(jiff::tz::TimeZone::system())
+        .ok()?;
     Some(zoned_time.timestamp().as_second())
 }
 

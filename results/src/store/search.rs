@@ -11,7 +11,7 @@ pub(crate) const TIME_FORMAT: &str = "%F %T";
 /// Formats milliseconds since the Unix epoch in the local time zone.
 pub(crate) fn format_time(time_ms: i64, format: &str) -> String {
     let time = jiff::Timestamp::from_millisecond(time_ms).unwrap_or_default();
-    time.to_zoned(jiff::tz::TimeZone::system())
+    time.to_zoned_datetime(jiff::tz::TimeZone::system())
         .strftime(format)
         .to_string()
 }

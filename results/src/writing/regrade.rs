@@ -88,7 +88,7 @@ mod tests {
 
     fn contents(dir: &Path) -> Vec<String> {
         let mut lines = Vec::new();
-        for entry in walkdir::WalkDir::new(dir).sort_by_file_name() {
+        for entry in crate::run_dir::walk_tree(dir).sort_by_file_name() {
             let path = entry.unwrap().into_path();
             if let Ok(text) = fs::read_to_string(&path) {
                 lines.push(format!(

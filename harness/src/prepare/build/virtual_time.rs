@@ -45,7 +45,7 @@ pub(super) async fn run(
     let mut sources = Vec::new();
     for diagnostic in world.diagnostics().iter() {
         if diagnostic.impact == Impact::Nondeterminism && diagnostic.node.is_some() {
-            sources.push(diagnostic.message.clone());
+            sources.push(diagnostic.message);
         }
     }
     Ok(sources)

@@ -263,7 +263,7 @@ impl ModelProcess {
 
 impl ModelChannel for ModelProcess {
     fn announce(&mut self, line: &str) {
-        self.input.extend(line.bytes().chain([b'\n']));
+        self.input.extend(line.bytes().chain(*b"\n"));
         self.pending += 1;
     }
 

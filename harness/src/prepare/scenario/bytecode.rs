@@ -9,8 +9,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
+use results::run_dir::walk_tree;
 use sandbox::lookup;
-use walkdir::{DirEntry, WalkDir};
+use walkdir::DirEntry;
 
 use crate::os::dir_entries;
 use crate::prepare::build::{BuildCommand, Builder, CacheEntry, CommandFailure};
@@ -65,7 +66,7 @@ impl Bytecode {
 }
 
 fn find_sources(dir: &Path, is_searched: fn(&DirEntry) -> bool) -> Vec<DirEntry> {
-    WalkDir::new(dir)
+    walk_tree(dir)
         .min_depth(1)
         .sort_by_file_name()
         .into_iter()

@@ -9,11 +9,11 @@ use std::io;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
+use results::run_dir::walk_tree;
 use results::untrusted::UntrustedDir;
 use sandbox::lookup;
 use serde::{Deserialize, Serialize};
 use vtime::HIDDEN_PREFIX;
-use walkdir::WalkDir;
 use workloads::Scenario;
 
 use super::downloads::PackageManager;
@@ -55,7 +55,7 @@ impl Checkout {
         };
 
         let mut managers = BTreeSet::<PackageManager>::new();
-        let mut walk = WalkDir::new(&top).min_depth(1).into_iter();
+        let mut walk = walk_tree(&top).min_depth(1).into_iter();
         while let Some(entry) = walk.next() {
             // The copy reports what cannot be read.
             let Ok(entry) = entry else { continue };

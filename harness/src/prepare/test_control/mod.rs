@@ -17,8 +17,8 @@ mod tests;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use results::run_dir::walk_tree;
 use sandbox::lookup;
-use walkdir::WalkDir;
 use workloads::Scenario;
 use workloads::scenario::{Layout, Variables};
 
@@ -70,7 +70,7 @@ impl<'a> CourseTests<'a> {
     /// Lists the directories and source files that remain of `submission`, by relative path.
     fn own_entries(&self, submission: &Path) -> Vec<PathBuf> {
         let mut entries = Vec::new();
-        for entry in WalkDir::new(submission).min_depth(1) {
+        for entry in walk_tree(submission).min_depth(1) {
             let Some(entry) = lookup::ok(submission, entry.map_err(Into::into)) else {
                 continue;
             };

@@ -80,7 +80,7 @@ fn git_ignores_only_a_store_that_splitbrain_has_created() {
     ] {
         let root = create(paths);
         let store = root.path().join("runs");
-        results::RunDir::create(&store, "echo", &jiff::Zoned::default(), "1").unwrap();
+        results::RunDir::create(&store, "echo", &jiff::ZonedDateTime::default(), "1").unwrap();
 
         assert_eq!(store.join(IGNORE_FILE).exists(), is_ignored);
         assert_eq!(classify(&store, true), class);

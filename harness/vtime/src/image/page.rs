@@ -147,8 +147,9 @@ pub(crate) fn build(state: PageState, clock_offsets: &[u64; 12]) -> Box<[u8; INI
 
     let mut page = Box::new([0; INIT_BYTES]);
     page[..STATE_BYTES].copy_from_slice(&state.to_bytes());
-    for (slot, offset) in page[clocks_start..].chunks_exact_mut(8).zip(clock_offsets) {
-        slot.copy_from_slice(&offset.to_le_bytes());
+    let (slots, _) = page[clocks_start..].as_chunks_mut();
+    for (slot, offset) in slots.iter_mut().zip(clock_offsets) {
+        *slot = offset.to_le_bytes();
     }
     page[random_start..][..RANDOM_U32_CODE.len()].copy_from_slice(RANDOM_U32_CODE);
     page[CODE_OFFSET..CODE_OFFSET + CODE.len()].copy_from_slice(CODE);

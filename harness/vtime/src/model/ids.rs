@@ -189,8 +189,8 @@ mod tests {
             let mut ids = PidMap::new(3);
             let mut live = BTreeSet::new();
             // Start near the end of each range to exercise wraparound.
-            for node in 0..3 {
-                ids.next[node] = range_start(node + 1) - 5;
+            for (node, next) in ids.next.iter_mut().enumerate().take(3) {
+                *next = range_start(node + 1) - 5;
             }
 
             // An action is the node that allocates an ID, or 3 to release one.

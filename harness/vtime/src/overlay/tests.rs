@@ -108,6 +108,7 @@ impl Subject {
 /// Returns the contents of each entry below `dir` that is a file, and `None` for the others.
 fn snapshot(dir: &Path) -> BTreeMap<PathBuf, Option<Vec<u8>>> {
     let mut files = BTreeMap::new();
+    #[expect(clippy::disallowed_methods, reason = "the tree is shallow")]
     for entry in walkdir::WalkDir::new(dir) {
         let entry = entry.unwrap();
         let is_file = entry.file_type().is_file();

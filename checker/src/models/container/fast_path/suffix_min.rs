@@ -32,7 +32,7 @@ impl SuffixMinTree {
         let mut index = self.suffix_len(position);
         while let Some(node) = self.nodes.get_mut(index) {
             *node = take.min(*node);
-            index += lowest_set_bit(index);
+            index += index.isolate_lowest_one();
         }
     }
 
@@ -43,7 +43,7 @@ impl SuffixMinTree {
         let mut earliest = TakeCompletion::NONE;
         while index > 0 {
             earliest = earliest.min(self.nodes[index]);
-            index -= lowest_set_bit(index);
+            index -= index.isolate_lowest_one();
         }
         (earliest.position != NEVER).then_some(earliest)
     }
@@ -52,11 +52,6 @@ impl SuffixMinTree {
     fn suffix_len(&self, position: u32) -> usize {
         self.positions.len() - self.positions.partition_point(|key| *key < position)
     }
-}
-
-/// Returns `index` with all bits cleared except the lowest one that is set.
-fn lowest_set_bit(index: usize) -> usize {
-    index & index.wrapping_neg()
 }
 
 #[cfg(test)]

@@ -119,11 +119,13 @@ impl TrackedDisk {
 
 /// Returns the regular files under `root`, ordered by relative path. Does not follow symlinks, and
 /// skips unreadable directories.
+#[expect(clippy::disallowed_methods, reason = "this walk has a limit")]
 fn list_files(root: &Path) -> BTreeMap<PathBuf, Metadata> {
     let mut files = BTreeMap::new();
-    for entry in WalkDir::new(root) {
+    // Without a limit, a deep tree would use up the descriptors of the tracer.
+    for entry in WalkDir::new(root).max_open(16) {
         if let Ok(entry) = entry
-            && let Ok(metadata) = entry.metadata()
+            && let Ok(metadata) = entry.path().symlink_metadata()
             && metadata.is_file()
             && let Ok(path) = entry.path().strip_prefix(root)
         {

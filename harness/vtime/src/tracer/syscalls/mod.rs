@@ -264,7 +264,8 @@ impl Syscall {
 
         let length = count as usize * IOVEC_BYTES;
         let bytes = self.memory.read_vec(array, length).ok_or(libc::EFAULT)?;
-        let buffers = bytes.chunks_exact(IOVEC_BYTES).map(|iovec| Buffer {
+        let (iovecs, _) = bytes.as_chunks::<IOVEC_BYTES>();
+        let buffers = iovecs.iter().map(|iovec| Buffer {
             address: read_u64(iovec, offset_of!(libc::iovec, iov_base)),
             length: read_u64(iovec, offset_of!(libc::iovec, iov_len)),
         });

@@ -142,7 +142,7 @@ fn poll(world: &mut World, call: &Syscall, watched: &mut WatchList) -> Result<i6
 
     let mut ready = 0;
     let mut is_changed = false;
-    for entry in entries.chunks_exact_mut(pollfd::BYTES) {
+    for entry in entries.as_chunks_mut::<{ pollfd::BYTES }>().0 {
         let fd = read_i32(entry, pollfd::FD);
         let wanted = read_i16(entry, pollfd::EVENTS);
         let revents = if fd < 0 {

@@ -174,7 +174,7 @@ fn write_nowait_sembufs(call: &Syscall) -> Option<()> {
     }
 
     let mut operations = call.memory.read_vec(sops, count * SEMBUF_BYTES)?;
-    for operation in operations.chunks_exact_mut(SEMBUF_BYTES) {
+    for operation in operations.as_chunks_mut::<SEMBUF_BYTES>().0 {
         let flags = read_i16(operation, SEM_FLG_OFFSET);
         if flags & NO_WAIT != 0 {
             return None;
