@@ -1,4 +1,4 @@
-# The Splitbrain GitHub Action. See docs/how-to/ci.md.
+# The Splitbrain GitHub Action. See docs/guides/results-and-ci.md.
 name: Splitbrain
 description: Test a distributed system under faults, with annotations, a job summary and HTML reports
 inputs:

@@ -1,4 +1,4 @@
-# A workflow that runs a campaign on four runners. See docs/how-to/ci.md.
+# A workflow that runs a campaign on four runners. See docs/guides/results-and-ci.md.
 name: Campaign
 on:
   schedule: [{ cron: "0 3 * * *" }]

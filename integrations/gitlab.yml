@@ -1,4 +1,4 @@
-# GitLab CI job templates to include and extend. See docs/how-to/ci.md.
+# GitLab CI job templates to include and extend. See docs/guides/results-and-ci.md.
 # SPLITBRAIN_WHEEL is the path or URL of the wheel.
 
 .splitbrain:

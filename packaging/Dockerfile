@@ -1,5 +1,5 @@
 # An image with Splitbrain and several language runtimes, for the host's architecture (x86-64 or
-# ARM). Build it from the repository root (see docs/how-to/install.md):
+# ARM). Build it from the repository root (see docs/guides/install.md):
 #
 #   docker build -t splitbrain -f packaging/Dockerfile .
 

@@ -1,4 +1,4 @@
-// A lin-kv node built on etcd's Raft library. See docs/how-to/find-a-raft-bug.md.
+// A lin-kv node built on etcd's Raft library. See docs/guides/test-raft.md.
 package main
 
 import (

@@ -106,7 +106,7 @@ pub const LANGUAGES: &[Language] = &[
 ];
 
 /// The adapter for Raft implementations from MIT 6.5840 (formerly 6.824). See
-/// `docs/how-to/labrpc.md`.
+/// `docs/guides/test-raft.md`.
 pub const LABRPC: Language = Language {
     name: "labrpc",
     aliases: &["6.5840", "6.824"],

@@ -5,7 +5,7 @@
 //! starts once they agree.
 //!
 //! Any other run repeats its final tasks and reads in passes, until they succeed or `recovery` is
-//! over. See `docs/decisions/nodes-converge-in-silence.md`.
+//! over. See `docs/internals/decisions.md`.
 
 use protocol::Service;
 use workloads::event::NodeEventKind;

@@ -283,6 +283,6 @@ fn guide_with_both_examples_is_true() {
     env.assert_succeeds(
         "mkdir examples && cp -r $ROOT/examples/udp-broadcast $ROOT/examples/causal-store examples",
     );
-    env.check_doc_page("how-to/bring-your-own-assignment.md");
-    env.check_doc_page("how-to/test-an-http-api.md");
+    env.check_doc_page("guides/write-an-exercise.md");
+    env.check_doc_page("guides/test-a-server.md");
 }

@@ -12,9 +12,9 @@ fn readme_and_guides_hold_true() {
 
     for page in [
         "../README.md",
-        "how-to/check-a-history.md",
-        "how-to/debug-a-failure.md",
-        "how-to/ci.md",
+        "guides/check-a-history.md",
+        "guides/debug-a-failure.md",
+        "guides/results-and-ci.md",
     ] {
         env.check_doc_page(page);
     }
@@ -23,7 +23,7 @@ fn readme_and_guides_hold_true() {
 #[test]
 fn recorders_hold_true() {
     let env = require!(TestEnv::with_tools(&["go", "pytest-3"]));
-    env.check_doc_page("how-to/record-a-history.md");
+    env.check_doc_page("guides/check-a-history.md");
     require!(host::exact_replay());
 
     env.assert_succeeds("sed -i 's/import Queue/import LifoQueue as Queue/' test_containers.py");
@@ -65,14 +65,14 @@ fn action_installs_the_commit_that_it_is_pinned_to() {
 #[test]
 fn counter_tutorial_holds_true() {
     let env = require!(TestEnv::new());
-    env.check_doc_page("tutorials/counter.md");
+    env.check_doc_page("guides/first-node.md");
 }
 
 /// The tutorial ends with a complete Raft implementation, which must pass under faults.
 #[test]
 fn raft_tutorial_holds_true() {
     let env = require!(TestEnv::with_exact_replay());
-    env.check_doc_page("tutorials/raft.md");
+    env.check_doc_page("guides/build-raft.md");
 
     let args = "-w raft --time-limit 8 --nemesis-interval 1 --timeout 1000 \
                 --nemesis partition,kill,duplicate,reorder --bin python3 -- raft.py";
@@ -83,8 +83,8 @@ fn raft_tutorial_holds_true() {
 fn teacher_docs_hold_true() {
     let env = require!(TestEnv::new());
     for page in [
-        "concepts/availability.md",
-        "tutorials/exercise.md",
+        "reference/how-it-works.md",
+        "guides/write-an-exercise.md",
         "reference/suites.md",
         "reference/workload-files.md",
     ] {
@@ -94,7 +94,7 @@ fn teacher_docs_hold_true() {
 
 #[test]
 fn campaign_and_results_docs_hold_true() {
-    for page in ["how-to/run-campaigns.md", "how-to/browse-results.md"] {
+    for page in ["guides/campaigns.md", "guides/results-and-ci.md"] {
         let env = require!(TestEnv::new()).with_own_cache();
         env.check_doc_page(page);
     }
@@ -103,19 +103,19 @@ fn campaign_and_results_docs_hold_true() {
 #[test]
 fn maelstrom_guide_holds_true() {
     let env = require!(TestEnv::new());
-    env.check_doc_page("how-to/maelstrom.md");
+    env.check_doc_page("guides/write-a-node.md");
 }
 
 #[test]
 fn server_guide_holds_true() {
     let env = require!(TestEnv::with_tools(&["redis-server"]));
-    env.check_doc_page("how-to/test-a-server.md");
+    env.check_doc_page("guides/test-a-server.md");
 }
 
 #[test]
 fn model_guide_holds_true() {
     let env = require!(TestEnv::with_exact_replay());
-    env.check_doc_page("how-to/write-a-model.md");
+    env.check_doc_page("guides/check-a-history.md");
 
     // The guide leaves a workload, a model and a node that is correct only on its own.
     let run = env.run_json("test -w ./auction.toml --bin ./node.py --node-count 2 --seed 1");

@@ -15,7 +15,7 @@ fn thirty_submissions_get_expected_points() {
     env.assert_prints("tools/bin/splitbrain --version", 0, "splitbrain ...");
 
     env.assert_succeeds("$FIXTURES/class/download");
-    env.check_doc_page("how-to/grade-a-class.md");
+    env.check_doc_page("guides/grade-a-class.md");
 
     assert_eq!(
         env.stdout("tail -n +2 points.csv | cut -d, -f1,2 | sed 's/,$//; s/,/ /'"),

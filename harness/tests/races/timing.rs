@@ -107,5 +107,5 @@ fn command_runs_verbatim_in_a_copy() {
 #[test]
 fn guide_to_flaky_tests_is_true() {
     let env = require!(set_up());
-    env.check_doc_page("how-to/reproduce-a-flaky-test.md");
+    env.check_doc_page("guides/test-your-application.md");
 }

@@ -238,7 +238,7 @@ fn serf_detects_a_partition_by_udp() {
     env.assert_prints("splitbrain test s.toml --seed 1 --verify", 0, "PASS: all");
 }
 
-/// Follows `docs/how-to/find-a-raft-bug.md`.
+/// Follows `docs/guides/test-raft.md`.
 #[test]
 #[ignore = "needs etcd's Raft library: run `make nightly JOB=servers`"]
 fn campaign_finds_the_bug_in_the_etcd_raft_example() {

@@ -36,7 +36,7 @@ fn every_escape_attempt_is_blocked_or_reported() {
 
     env.assert_succeeds(&format!("python3 -B {FIXTURES_DIR}/table.py > table"));
     if std::env::var_os("UPDATE_DOCS").is_some() {
-        env.assert_succeeds("cp table $ROOT/docs/internals/sandbox-tests.md");
+        env.assert_succeeds("cp table $ROOT/docs/reference/sandbox-tests.md");
     }
 
     // Compare only the columns for the full sandbox. The other columns vary from machine to
@@ -44,7 +44,7 @@ fn every_escape_attempt_is_blocked_or_reported() {
     let full_sandbox_columns = |file| env.stdout(&format!("cut -d '|' -f 1-4,8 {file}"));
     assert_eq!(
         full_sandbox_columns("table"),
-        full_sandbox_columns("$ROOT/docs/internals/sandbox-tests.md"),
+        full_sandbox_columns("$ROOT/docs/reference/sandbox-tests.md"),
         "set UPDATE_DOCS=1 to regenerate the table"
     );
 }
@@ -53,7 +53,7 @@ fn every_escape_attempt_is_blocked_or_reported() {
 fn sandbox_docs_hold_true() {
     let env = require!(sandboxed_env());
 
-    env.check_doc_page("concepts/sandbox.md");
+    env.check_doc_page("reference/sandbox.md");
     env.assert_prints(
         "./container splitbrain test -w echo --sandbox on --bin splitbrain -- node echo",
         78,

@@ -231,7 +231,7 @@ fn every_dependency_is_documented() {
         "Cargo.toml must list exactly the dependencies that the crates use"
     );
 
-    let page = sources::read_repo_file("docs/dependencies.md");
+    let page = sources::read_repo_file("docs/internals/dependencies.md");
     let documented: BTreeSet<String> = page
         .lines()
         .filter_map(|line| line.strip_prefix("| `")?.split_once('`'))
@@ -239,7 +239,7 @@ fn every_dependency_is_documented() {
         .collect();
     assert_eq!(
         documented, declared,
-        "docs/dependencies.md must have one row for each dependency"
+        "docs/internals/dependencies.md must have one row for each dependency"
     );
 }
 
@@ -276,7 +276,7 @@ fn troubleshooting_page_quotes_existing_messages() {
         .filter(|source| !source.is_test())
         .map(|source| source.text)
         .collect();
-    let page = sources::read_repo_file("docs/how-to/troubleshooting.md");
+    let page = sources::read_repo_file("docs/guides/troubleshooting.md");
 
     let missing_quotes: Vec<String> = page
         .lines()

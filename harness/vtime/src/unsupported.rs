@@ -36,7 +36,7 @@ fn unavailable() -> Error {
             "this build for {OS} on {ARCH} cannot trace programs, so runs are not deterministic"
         ),
         hint: "use --time real, or run on Linux (x86-64 or ARM), for example in a container. See \
-             docs/how-to/install.md"
+             docs/guides/install.md"
             .to_owned(),
     }
 }

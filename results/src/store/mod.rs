@@ -1,7 +1,7 @@
 //! The run store, which consists of all result directories below `runs/`.
 //!
 //! The files are the source of truth, and the index is only a cache. See
-//! `docs/how-to/browse-results.md`.
+//! `docs/guides/results-and-ci.md`.
 
 mod bundle;
 mod index;

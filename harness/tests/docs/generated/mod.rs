@@ -65,7 +65,7 @@ struct Section {
 fn generated_sections(suites: &[Suite]) -> Vec<Section> {
     vec![
         Section {
-            page: "reference/cluster-exercises.md",
+            page: "reference/exercises.md",
             marker: "requirements",
             text: clusters::render_requirements(suites),
         },

@@ -3,7 +3,7 @@
 //! A [`Pattern`] is JSON with variables. When a message is sent, `"{name}"` is replaced by the
 //! variable's value. When a message is matched, it captures the value at that position. A variable
 //! that is already bound only matches its current value. Fields that the pattern does not mention
-//! are ignored. See `docs/reference/patterns.md` for the syntax.
+//! are ignored. See `docs/reference/workload-files.md` for the syntax.
 //!
 //! - `syntax` and `variable` parse patterns, and `raw` reads them from TOML files.
 //! - `fill` uses patterns as templates, and `matching` unifies them with values.

@@ -12,7 +12,7 @@ fn parse(value: &Value) -> Pattern {
 
 #[test]
 fn documented_examples_are_correct() {
-    let page = include_str!("../../../../docs/reference/patterns.md");
+    let page = include_str!("../../../../docs/reference/workload-files.md");
     let rows: Vec<&str> = page
         .lines()
         .filter(|line| line.starts_with("| `"))

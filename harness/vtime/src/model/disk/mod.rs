@@ -3,7 +3,7 @@
 //! Names, lengths and the placement of blocks are metadata, which reaches the disk in order,
 //! through the journal. The contents of blocks reach it in any order. The model keeps the earlier
 //! states of both until they can no longer be on the disk. `tests/conformance/kernel` compares it
-//! with ext4. See also `docs/decisions/power-loss-follows-ext4.md`.
+//! with ext4. See also `docs/internals/decisions.md`.
 //!
 //! - `block`, `length`, `file`: the earlier states of a file, and its space.
 //! - `space`: a full disk.

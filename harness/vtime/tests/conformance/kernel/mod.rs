@@ -147,7 +147,7 @@ fn read_state(directory: &Path) -> State {
 }
 
 /// Returns whether the kernel reported an I/O error after the disk was repaired. See "Omitted
-/// states" in `docs/decisions/power-loss-follows-ext4.md`.
+/// states" in `docs/internals/decisions.md`.
 fn has_deferred_error(answer: &Answer) -> bool {
     let Some(repair) = answer.steps.iter().position(|step| step == "heal") else {
         return false;
@@ -186,7 +186,7 @@ fn find_missing_behavior(program: &Program, answer: &Answer) -> Option<String> {
 }
 
 /// Returns whether this kernel may have saved data without being asked to. The model does not rely
-/// on that. See "Further states" in `docs/decisions/power-loss-follows-ext4.md`.
+/// on that. See "Further states" in `docs/internals/decisions.md`.
 fn may_be_lucky(answer: &Answer) -> bool {
     let has_failure = answer.results.iter().any(|&result| result < 0);
     let mut has_buffered_write = false;
