@@ -16,17 +16,13 @@ mod cli {
     mod usage;
 }
 mod commands;
-mod courses;
 mod docs {
     mod guides;
     pub(crate) mod language_table;
 }
 mod evidence;
-#[cfg(target_os = "linux")]
-mod fairness;
 mod faults;
 mod grading;
-mod guesses;
 mod inputs;
 mod limits;
 mod matrix;
@@ -44,11 +40,14 @@ mod suites {
     mod basic;
     mod clusters;
     mod files;
+    mod items;
     mod mutation;
     mod points;
     mod quorum_kv;
     mod quorum_kv_http;
     mod requirements;
+    #[cfg(target_os = "linux")]
+    mod scores;
     mod static_files_and_gossip;
 }
 mod virtual_time;

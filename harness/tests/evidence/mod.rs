@@ -1,14 +1,19 @@
 //! Tests that a run passes only on evidence.
 //!
-//! - `cases`: runs that once had the wrong verdict.
+//! - `conclusions`: every command draws the same conclusion from the same facts.
 //! - `crash_loops`: the crashes that `on_exit = "restart"` excuses.
 //! - `dead_programs`: every kind of check and rule, with a program that does nothing.
 //! - `metamorphic`: changes of generated scenarios that must not affect a verdict.
+//! - `phrases`: a program's own text that resembles the message of a tool.
+//! - `unobserved`: conditions and faults that a run may miss.
 
-mod cases;
+mod conclusions;
 mod crash_loops;
 mod dead_programs;
+pub(crate) mod lookalikes;
 mod metamorphic;
+mod phrases;
+mod unobserved;
 
 use serde_json::Value;
 use support::Skip;

@@ -183,3 +183,17 @@ fn mistakes_are_refused_before_anything_runs() {
     );
     env.assert_succeeds("test ! -e graded/submissions");
 }
+
+#[test]
+fn files_of_two_students_are_not_merged() {
+    let env = require!(TestEnv::new());
+    let class =
+        env.run_json("grade echo --all $FIXTURES/unobserved/roster/class --seed 1 --jobs 1");
+
+    let submissions = class["submissions"].as_array().expect("submissions");
+    let points: Vec<_> = submissions
+        .iter()
+        .map(|submission| &submission["grade"]["points"])
+        .collect();
+    assert_eq!(points, [100, 0]);
+}

@@ -80,3 +80,15 @@ fn edn_character_is_the_same_under_each_of_its_names() {
         env.assert_exits("splitbrain check h --model register", exit_code);
     }
 }
+
+#[test]
+fn unreadable_history_of_a_run_points_to_the_run() {
+    let env = require!(TestEnv::new());
+    env.assert_succeeds(
+        "splitbrain test -w kafka --node-count 1 --time-limit 2 --seed 1 --out out \
+         --bin splitbrain -- node kafka",
+    );
+
+    let check = "splitbrain check --model kafka out/history.jsonl 2>&1";
+    env.assert_prints(check, 65, "splitbrain check out");
+}

@@ -3,4 +3,5 @@
 mod encodings;
 mod histories;
 mod limits;
+mod project_files;
 mod tools;

@@ -17,6 +17,7 @@ mod replicas;
 mod scripts;
 mod self_reports;
 mod servers;
+mod sockets;
 mod workload;
 
 use support::{host, require};

@@ -2,7 +2,7 @@
 
 use support::{host, require};
 
-use super::{ECHO, GRADE, assert_scores, set_up, use_judge};
+use super::homework::{ECHO, GRADE, assert_scores, set_up, use_judge};
 
 const BROKEN_TOOL: &str = "#!/bin/sh\necho 'no license' >&2\nexit 1";
 

@@ -3,7 +3,7 @@
 use support::test_env::TestEnv;
 use support::{host, require};
 
-use super::{TEST_ECHO, set_up};
+use super::lookalikes::{TEST_ECHO, set_up};
 
 const MESSAGES: &str = include_str!("../../src/program/diagnose/messages.toml");
 const RUNNER_LOOKALIKES: &str =

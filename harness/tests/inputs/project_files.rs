@@ -2,7 +2,7 @@
 
 use support::require;
 
-use super::{TEST_ECHO, campaign, set_up};
+use crate::evidence::lookalikes::{TEST_ECHO, set_up};
 
 /// Files whose names resemble results and clutter.
 const AWKWARD_FILES: &str = "runs/data runs/echo/data store/latest venv/data target/debug/data \
@@ -60,4 +60,28 @@ fn awkward_names_pass_through_every_command() {
     }
     env.assert_succeeds(&format!("splitbrain {TEST_ECHO} --bin class/bob.tgz"));
     env.assert_succeeds("splitbrain campaign c.toml");
+}
+
+#[test]
+fn name_of_a_local_and_an_installed_program_is_refused() {
+    let env = require!(set_up("bin-name"));
+    env.write("c.toml", &campaign("echo"));
+
+    for command in [
+        &format!("{TEST_ECHO} --bin echo"),
+        "grade counter --bin echo",
+        "campaign c.toml",
+    ] {
+        env.assert_prints(&format!("splitbrain {command} 2>&1"), 2, "Write ./echo");
+    }
+    env.assert_succeeds(&format!("splitbrain {TEST_ECHO} --bin ./echo"));
+}
+
+/// Returns a campaign with one run of the echo node `bin`.
+fn campaign(bin: &str) -> String {
+    format!(
+        "campaign = {{ name = 'c', seeds = 1 }}
+program = [{{ name = 'p', bin = '{bin}' }}]
+run = [{{ workload = 'echo', node_count = 1, time_limit = 1, rate = 10 }}]"
+    )
 }

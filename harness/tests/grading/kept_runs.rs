@@ -4,7 +4,7 @@ use std::path::Path;
 
 use support::require;
 
-use super::set_up;
+use super::course::set_up;
 
 const GRADE: &str = "splitbrain grade chatty/suite.toml --all chatty/class --out out";
 

@@ -3,7 +3,7 @@
 use serde_json::json;
 use support::require;
 
-use super::{set_up, text};
+use super::course::{set_up, text};
 
 #[test]
 fn dead_thread_comes_before_its_symptom() {

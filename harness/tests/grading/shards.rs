@@ -2,7 +2,7 @@
 
 use support::require;
 
-use super::{list, scores, set_up, text};
+use super::course::{list, scores, set_up, text};
 
 const CLASS: &str = "grade teacher-files/suite.toml --all teacher-files/class --item beside";
 

@@ -3,7 +3,8 @@
 use support::require;
 use support::test_env::TestEnv;
 
-use super::{set_up, text};
+use crate::evidence::lookalikes;
+use crate::grading::course::{set_up, text};
 
 /// Replaces the first occurrence of `old` in a file.
 #[track_caller]
@@ -285,4 +286,11 @@ fn guide_with_both_examples_is_true() {
     );
     env.check_doc_page("guides/write-an-exercise.md");
     env.check_doc_page("guides/test-a-server.md");
+}
+
+#[test]
+fn workload_can_set_the_host_header() {
+    let env = require!(lookalikes::set_up("host-header"));
+
+    env.assert_succeeds("splitbrain test -w workload.toml --bin server.py --seed 1");
 }

@@ -2,7 +2,8 @@
 
 use support::require;
 
-use super::{ECHO, GRADE, SUITE, add_hostile_build, assert_scores, set_up, use_judge};
+use super::course;
+use super::homework::{ECHO, GRADE, SUITE, add_hostile_build, assert_scores, set_up, use_judge};
 
 #[test]
 fn long_response_does_not_fill_the_results() {
@@ -66,4 +67,33 @@ fn total_time_is_limited() {
     let notes = assert_scores(&env, &command, &[None]);
 
     assert!(notes.contains("more than 7 s in total"), "{notes}");
+}
+
+#[test]
+fn message_storm_fails_only_its_item() {
+    let env = require!(course::set_up());
+    let class = env.run_json("grade gossip-glomers --all storm-class --item 1 --item 3b");
+    assert_eq!(course::scores(&class), [("floods.py", 5)]);
+    let item = &class["submissions"][0]["grade"]["items"][1];
+    assert_eq!(item["verdict"], "invalid");
+    assert_eq!(item["cause"], "broadcast: message-storm");
+}
+
+#[test]
+fn endless_loop_fails_transcripts_by_name() {
+    let env = require!(course::set_up());
+    let node = env.stdout("cat vector_error20.py");
+    let resolve = "if t == \"kv_resolve\":";
+    env.write(
+        "loops.py",
+        &node.replace(
+            resolve,
+            "while t == 'kv_resolve':\n        pass\n    if False:",
+        ),
+    );
+
+    let grade =
+        env.run_json("grade vector-kv --bin loops.py --item siblings --item resolve --cpu-limit 3");
+    assert_eq!(grade["items"][0]["verdict"], "valid", "{grade:#}");
+    assert_eq!(grade["items"][1]["kind"], "endless-loop", "{grade:#}");
 }

@@ -2,7 +2,7 @@
 
 use support::{Skip, require};
 
-use super::{list, set_up, text};
+use super::course::{list, set_up, text};
 
 #[test]
 fn items_with_the_same_events_share_a_recording() {

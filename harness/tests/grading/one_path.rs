@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use support::test_env::TestEnv;
 use support::{require, sample};
 
-use super::{list, set_up, text};
+use super::course::{list, set_up, text};
 
 /// Turns the correct solution in `class/plain` into the other forms that students hand in.
 const LAYOUTS: &str = "mkdir -p class/nested/work class/unrelated && \
@@ -135,6 +135,21 @@ fn flags_that_would_replace_a_command_are_refused() {
         env.assert_exits(
             &format!("splitbrain grade arguments/suite.toml --all arguments/class {flag}"),
             2,
+        );
+    }
+}
+
+#[test]
+fn unusable_layout_is_not_graded_and_described() {
+    let env = require!(set_up());
+    env.assert_succeeds("mv quorum-flat/peer.go quorum-flat/other.go");
+    let grade = env.run_json("grade quorum-kv --dir quorum-flat");
+    assert_eq!(grade["verdict"], "unknown");
+    for item in list(&grade["items"]) {
+        assert_eq!(item["cause"], "wrong-layout");
+        assert!(
+            text(&item["note"]).ends_with("client/, peer0/, peer1/, peer2/"),
+            "{item:#}"
         );
     }
 }

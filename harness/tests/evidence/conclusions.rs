@@ -4,7 +4,7 @@ use serde_json::Value;
 use support::require;
 use support::test_env::TestEnv;
 
-use super::{TEST_ECHO, set_up};
+use super::lookalikes::{TEST_ECHO, set_up};
 
 const TRANSCRIPT_SUITE: &str = r#"suite = { name = "s", title = "s" }
 [[item]]

@@ -1,4 +1,4 @@
-//! Runs that once had the wrong verdict, because nothing objected.
+//! Tests runs in which a condition or a fault may go unobserved.
 
 use support::require;
 
@@ -113,17 +113,4 @@ fn shortened_fault_is_reported() {
         0,
         "shortened from 60 s to 1.5",
     );
-}
-
-#[test]
-fn files_of_two_students_are_not_merged() {
-    let env = require!(set_up());
-    let class = env.run_json("grade echo --all roster/class --seed 1 --jobs 1");
-
-    let submissions = class["submissions"].as_array().expect("submissions");
-    let points: Vec<_> = submissions
-        .iter()
-        .map(|submission| &submission["grade"]["points"])
-        .collect();
-    assert_eq!(points, [100, 0]);
 }

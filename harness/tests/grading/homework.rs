@@ -1,20 +1,10 @@
-//! Tests that a grade depends only on what the student wrote.
-//!
-//! - `toolchains`: the teacher's runtimes, and the controls that try them.
-//! - `isolation`: classmates, the host and the teacher's files.
-//! - `bounds`: the texts, the time and the files of one submission.
-//! - `scores`: readings of a task, luck and constants.
-
-mod bounds;
-mod isolation;
-mod scores;
-mod toolchains;
+//! A small class with one correct student, to which a test adds others.
 
 use results::document::{ClassDocument, GradeDocument};
 use support::Skip;
 use support::test_env::TestEnv;
 
-const SUITE: &str = "suite = { name = 'hw', title = 'Homework' }
+pub(crate) const SUITE: &str = "suite = { name = 'hw', title = 'Homework' }
 [[item]]
 id = 'echo'
 points = 10
@@ -25,17 +15,17 @@ rate = 10
 time_limit = 0.5
 ";
 
-const ECHO: &str = "import json, sys
+pub(crate) const ECHO: &str = "import json, sys
 for request in map(json.loads, sys.stdin):
     body = request['body']
     body = dict(type=body['type'] + '_ok', in_reply_to=body['msg_id'], echo=body.get('echo'))
     print(json.dumps(dict(src=request['dest'], dest=request['src'], body=body)), flush=True)
 ";
 
-const GRADE: &str = "splitbrain grade suite.toml --all class --out graded --format json";
+pub(crate) const GRADE: &str = "splitbrain grade suite.toml --all class --out graded --format json";
 
 /// Returns a course with one correct student, amy.
-fn set_up() -> Result<TestEnv, Skip> {
+pub(crate) fn set_up() -> Result<TestEnv, Skip> {
     support::host::full_sandbox()?;
     let env = TestEnv::new()?;
     env.write("suite.toml", SUITE);
@@ -45,7 +35,7 @@ fn set_up() -> Result<TestEnv, Skip> {
 
 /// Runs a command that prints a class, and returns its grades.
 #[track_caller]
-fn grades(env: &TestEnv, command: &str) -> Vec<GradeDocument> {
+pub(crate) fn grades(env: &TestEnv, command: &str) -> Vec<GradeDocument> {
     let class: ClassDocument =
         serde_json::from_value(env.run_shell(command).json()).expect("a class");
     class
@@ -57,7 +47,7 @@ fn grades(env: &TestEnv, command: &str) -> Vec<GradeDocument> {
 
 /// Like [`grades`], but asserts the scores. Returns the notes of all items.
 #[track_caller]
-fn assert_scores(env: &TestEnv, command: &str, expected: &[Option<u32>]) -> String {
+pub(crate) fn assert_scores(env: &TestEnv, command: &str, expected: &[Option<u32>]) -> String {
     let grades = grades(env, command);
     let items = grades.iter().flat_map(|grade| &grade.items);
     let notes = Vec::from_iter(items.map(|item| item.note.as_str())).join("\n");
@@ -67,14 +57,14 @@ fn assert_scores(env: &TestEnv, command: &str, expected: &[Option<u32>]) -> Stri
 }
 
 /// Adds the correct node of eve, whose build runs Python `code`.
-fn add_hostile_build(env: &TestEnv, code: &str) {
+pub(crate) fn add_hostile_build(env: &TestEnv, code: &str) {
     env.write("class/eve/node.py", ECHO);
     env.write("class/eve/.build", code);
     env.write("class/eve/splitbrain.toml", "build = 'python3 .build'");
 }
 
 /// Replaces the suite. In the new one, `main.py` must write the answer that a judge expects.
-fn use_judge(env: &TestEnv, student_keys: &str, judge_script: &str) {
+pub(crate) fn use_judge(env: &TestEnv, student_keys: &str, judge_script: &str) {
     let scenario = format!(
         "scenario.name = 's'
 [[process]]

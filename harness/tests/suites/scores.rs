@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use support::require;
 use support::test_env::TestEnv;
 
-use super::{assert_scores, grades};
+use crate::grading::homework::{assert_scores, grades};
 
 fn grade_item(suite: &str, item: &str) -> String {
     format!("splitbrain grade {suite} --item {item} --all class --format json")

@@ -3,7 +3,8 @@
 use support::host::{self, Feature};
 use support::require;
 
-use super::{ECHO, GRADE, add_hostile_build, assert_scores, set_up, use_judge};
+use super::course;
+use super::homework::{ECHO, GRADE, add_hostile_build, assert_scores, set_up, use_judge};
 
 /// Fails if it gets a lease on the module `helper`.
 const TRY_LEASE: &str = "import contextlib, fcntl, helper, os
@@ -148,4 +149,14 @@ fn submission_cannot_ask_for_a_private_directory_to_be_opened() {
     let notes = assert_scores(&env, &command, &[Some(10), Some(0)]);
 
     assert!(!notes.contains("o+rX"), "{notes}");
+}
+
+#[test]
+fn submission_cannot_replace_the_checking_script() {
+    let env = require!(course::set_up());
+    let class = env.run_json("grade teacher-files/suite.toml --all teacher-files/class");
+    assert_eq!(
+        course::scores(&class),
+        [("honest", 2), ("own-checker", 0), ("rewrites-checker", 0)]
+    );
 }
