@@ -4,7 +4,6 @@
 //! allowed values. The same types generate the JSON Schema for editors. Parsing continues after an
 //! error, so that all errors are reported together, each with its source line.
 
-mod deserialize;
 mod error;
 mod recover;
 mod schema;
@@ -23,7 +22,6 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue, ValueDeserializer};
 
 use crate::options::{OutOfRangeError, RunOptions, unknown_name_message};
-use deserialize::ValidValue;
 pub use error::{FileError, FileErrors};
 pub(crate) use schema::strict_schema;
 
@@ -75,10 +73,10 @@ impl<'a> TomlFile<'a> {
     ) -> Result<U, FileErrors> {
         // This function is compiled once for each type of file, so it leaves the work to others.
         let mut file = Self::read(text, &strict_schema::<T>())?;
-        let raw = match T::deserialize(ValidValue(&file.root)) {
+        let raw = match T::deserialize(ValueDeserializer::from(file.root.clone())) {
             Ok(raw) => raw,
             Err(error) => {
-                file.error(error.span.unwrap_or(0..0), error.message);
+                file.error(error.span().unwrap_or(0..0), error.message());
                 return Err(file.into_errors());
             }
         };
