@@ -11,7 +11,6 @@ validation:
   anchors: warn
 not_in_nav: |
   /reference/workloads/
-  /decisions/
 
 theme:
   name: material
@@ -26,76 +25,49 @@ markdown_extensions:
   - toc: { permalink: true }
 
 nav:
-  - Home:
-      - Overview: index.md
-      - Installation: how-to/install.md
-      - Grade a node: how-to/grade-a-node.md
-      - Run a campaign: how-to/run-campaigns.md
-      - Read the tables: how-to/browse-results.md
-      - Gate CI: how-to/ci.md
-  - Tutorials:
-      - tutorials/counter.md
-      - tutorials/raft.md
-      - tutorials/exercise.md
-  - How-to guides:
-      - how-to/write-a-node.md
-      - how-to/debug-a-failure.md
-      - how-to/grade-a-class.md
-      - how-to/bring-your-own-assignment.md
-      - how-to/check-a-history.md
-      - how-to/record-a-history.md
-      - how-to/write-a-model.md
-      - how-to/test-your-application.md
-      - how-to/reproduce-a-flaky-test.md
-      - how-to/test-a-server.md
-      - how-to/test-an-http-api.md
-      - how-to/power-loss.md
-      - how-to/maelstrom.md
-      - how-to/labrpc.md
-      - how-to/find-a-raft-bug.md
-      - how-to/troubleshooting.md
-  - Concepts:
-      - concepts/how-it-works.md
-      - concepts/faults.md
-      - concepts/rounds.md
-      - concepts/consistency.md
-      - concepts/virtual-time.md
-      - concepts/exploration.md
-      - concepts/availability.md
-      - concepts/sandbox.md
-      - concepts/comparison.md
+  - Overview: index.md
+  - Guides:
+      - guides/install.md
+      - guides/first-node.md
+      - guides/write-a-node.md
+      - guides/build-raft.md
+      - guides/test-raft.md
+      - guides/grade-a-class.md
+      - guides/write-an-exercise.md
+      - guides/campaigns.md
+      - guides/results-and-ci.md
+      - guides/debug-a-failure.md
+      - guides/test-a-server.md
+      - guides/test-your-application.md
+      - guides/check-a-history.md
+      - guides/troubleshooting.md
   - Reference:
-      - reference/glossary.md
-      - reference/workloads.md
+      - reference/how-it-works.md
+      - reference/virtual-time.md
       - reference/faults.md
-      - reference/anomalies.md
       - reference/protocol.md
-      - reference/services.md
+      - reference/workloads.md
+      - reference/anomalies.md
+      - reference/exercises.md
       - reference/programs.md
-      - reference/classes.md
-      - reference/limits.md
-      - reference/test-commands.md
-      - reference/formats.md
-      - reference/histories.md
-      - reference/debugging.md
-      - reference/workload-files.md
-      - reference/raft-table.md
-      - reference/scenarios.md
-      - reference/cluster-exercises.md
-      - reference/patterns.md
       - reference/suites.md
-      - reference/campaigns.md
-      - reference/findings.md
-      - reference/limitations.md
-      - reference/linux.md
+      - reference/workload-files.md
+      - reference/scenarios.md
+      - reference/campaign-files.md
+      - reference/test-commands.md
+      - reference/histories.md
+      - reference/formats.md
       - reference/sandbox.md
-      - reference/zoo.md
+      - reference/limits.md
       - reference/languages.md
-  - Internals:
-      - architecture.md
-      - decisions/README.md
+      - reference/zoo.md
+  - Evidence:
       - benchmarks.md
-      - dependencies.md
-      - internals/sandbox-tests.md
-      - internals/checker-mutation.md
+      - reference/findings.md
+      - reference/comparison.md
       - reference/suite-mutation.md
+      - reference/sandbox-tests.md
+  - Internals:
+      - internals/architecture.md
+      - internals/decisions.md
+      - internals/dependencies.md

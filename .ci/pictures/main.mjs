@@ -13,7 +13,7 @@ const FAILING_TEST = [
   "test -w lin-kv --node-count 3 --time-limit 10 --nemesis partition",
   "--seed 10 --bin splitbrain -- node lin-kv --bug cached-reads",
 ];
-// The numbered parts in docs/guides/debug-a-failure.md and browse-results.md.
+// The numbered parts in docs/guides/debug-a-failure.md and results-and-ci.md.
 const TERMINAL_PARTS = [/FAIL: Stale/, /linearizable: /, /^[ >] +[\d.]+ s /, /^Workload /, /Log: /];
 const HTML_PARTS = ["h1", "#strip", "#views", "#diagram", "#findings"];
 

@@ -5,7 +5,7 @@
 //! starts once they agree.
 //!
 //! Any other run repeats its final tasks and reads in passes, until they succeed or `recovery` is
-//! over. See `docs/internals/decisions.md`.
+//! over. See "Nodes converge in silence" in `docs/internals/decisions.md`.
 
 use protocol::Service;
 use workloads::event::NodeEventKind;

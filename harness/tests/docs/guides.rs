@@ -6,30 +6,17 @@ use support::{host, require};
 use crate::workloads::collect_failures;
 
 #[test]
-fn readme_and_guides_hold_true() {
+fn readme_holds_true() {
     let env = require!(TestEnv::with_tools(&["redis-server"]));
     env.assert_succeeds("cp -r $ROOT/examples .");
-
-    for page in [
-        "../README.md",
-        "guides/check-a-history.md",
-        "guides/debug-a-failure.md",
-        "guides/results-and-ci.md",
-    ] {
-        env.check_doc_page(page);
-    }
+    env.check_doc_page("../README.md");
 }
 
 #[test]
-fn recorders_hold_true() {
-    let env = require!(TestEnv::with_tools(&["go", "pytest-3"]));
-    env.check_doc_page("guides/check-a-history.md");
-    require!(host::exact_replay());
-
-    env.assert_succeeds("sed -i 's/import Queue/import LifoQueue as Queue/' test_containers.py");
-    env.assert_prints("python3 -m pytest -q test_containers.py", 1, "FAIL: ");
-    env.assert_succeeds("sed -i 's/Store(key, value)/Store(key, -1)/' map_test.go");
-    env.assert_prints("go test history_test.go map_test.go", 1, "not linearizable");
+fn debugging_guide_holds_true() {
+    let env = require!(TestEnv::new());
+    env.assert_succeeds("cp -r $ROOT/examples .");
+    env.check_doc_page("guides/debug-a-failure.md");
 }
 
 /// Runs the installation step of the action, with stubs for `gh` and `cargo`.
@@ -82,6 +69,7 @@ fn raft_tutorial_holds_true() {
 #[test]
 fn teacher_docs_hold_true() {
     let env = require!(TestEnv::new());
+    env.assert_succeeds("cp -r $ROOT/examples .");
     for page in [
         "reference/how-it-works.md",
         "guides/write-an-exercise.md",
@@ -109,14 +97,28 @@ fn maelstrom_guide_holds_true() {
 #[test]
 fn server_guide_holds_true() {
     let env = require!(TestEnv::with_tools(&["redis-server"]));
+    env.assert_succeeds("cp -r $ROOT/examples .");
     env.check_doc_page("guides/test-a-server.md");
 }
 
 #[test]
-fn model_guide_holds_true() {
-    let env = require!(TestEnv::with_exact_replay());
+fn history_guide_holds_true() {
+    require!(host::exact_replay());
+    let env = require!(TestEnv::with_tools(&["go", "pytest-3"]));
     env.check_doc_page("guides/check-a-history.md");
 
+    assert_custom_model_is_used(&env);
+    assert_recorders_find_bugs(&env);
+}
+
+fn assert_recorders_find_bugs(env: &TestEnv) {
+    env.assert_succeeds("sed -i 's/import Queue/import LifoQueue as Queue/' test_containers.py");
+    env.assert_prints("python3 -m pytest -q test_containers.py", 1, "FAIL: ");
+    env.assert_succeeds("sed -i 's/Store(key, value)/Store(key, -1)/' map_test.go");
+    env.assert_prints("go test history_test.go map_test.go", 1, "not linearizable");
+}
+
+fn assert_custom_model_is_used(env: &TestEnv) {
     // The guide leaves a workload, a model and a node that is correct only on its own.
     let run = env.run_json("test -w ./auction.toml --bin ./node.py --node-count 2 --seed 1");
     assert_eq!(run["verdict"], "invalid");

@@ -102,7 +102,7 @@ The results are for Linux on x86-64. Linux on ARM, including containers on a Mac
 deterministic too, but has been tested only in an emulator. On native \
 macOS and on
 other architectures, runs use real time and are not deterministic. See
-[Platform support](../how-to/install.md#platform-support).
+[Platform support](../guides/install.md#platform-support).
 
 ## Results
 

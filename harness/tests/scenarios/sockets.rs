@@ -1,4 +1,4 @@
-//! The scenario keys for assignments that use sockets. The guide's test runs the two examples.
+//! The scenario keys for assignments that use sockets. The tests of the guides run the examples.
 
 use support::require;
 use support::test_env::TestEnv;
@@ -276,16 +276,6 @@ fn header_names_in_rules_ignore_case() {
         "{}",
         run["summary"]
     );
-}
-
-#[test]
-fn guide_with_both_examples_is_true() {
-    let env = require!(set_up());
-    env.assert_succeeds(
-        "mkdir examples && cp -r $ROOT/examples/udp-broadcast $ROOT/examples/causal-store examples",
-    );
-    env.check_doc_page("guides/write-an-exercise.md");
-    env.check_doc_page("guides/test-a-server.md");
 }
 
 #[test]

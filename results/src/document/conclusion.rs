@@ -1,4 +1,4 @@
-//! Derives the verdict of a run. See `docs/internals/decisions.md`.
+//! Derives the verdict of a run. See "Facts decide a verdict" in `docs/internals/decisions.md`.
 
 use checker::Verdict;
 use checker::formatting::shorten_values;

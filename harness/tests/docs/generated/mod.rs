@@ -28,7 +28,6 @@ fn generated_pages(suites: &[Suite]) -> Vec<(String, String)> {
             anomalies::render_page(),
         ),
         ("reference/languages.md".to_owned(), languages_page()),
-        ("reference/protocol.md".to_owned(), protocol::render_page()),
         (
             "reference/suite-mutation.md".to_owned(),
             suite_mutation::render_page(),
@@ -73,6 +72,16 @@ fn generated_sections(suites: &[Suite]) -> Vec<Section> {
             page: "reference/formats.md",
             marker: "exit-codes",
             text: protocol::render_exit_codes(),
+        },
+        Section {
+            page: "reference/protocol.md",
+            marker: "error-codes",
+            text: protocol::render_error_codes(),
+        },
+        Section {
+            page: "reference/protocol.md",
+            marker: "problems",
+            text: protocol::render_problems(),
         },
     ]
 }

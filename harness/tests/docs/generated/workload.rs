@@ -15,7 +15,8 @@ pub(crate) fn render_index() -> String {
     let common_checks = paragraph(
         "In addition to the workload's own checks, every run has the `protocol`, `crash` and \
          `progress` checks (see the [wire protocol](protocol.md#protocol-errors-and-warnings)) \
-         and the [`availability`](../concepts/availability.md) check. The `limits` check runs if \
+         and the [`availability`](how-it-works.md#the-availability-rule) check. \
+         The `limits` check runs if \
          you set a limit on messages or latency.",
     );
 
@@ -63,7 +64,8 @@ fn checks_section(workload: &Workload) -> String {
 fn requirements_section(workload: &Workload) -> String {
     let intro = paragraph(
         "These requirements apply under every fault that a run injects. Nodes must also [complete \
-         nearly all requests](../../concepts/availability.md) while no fault is active. \
+         nearly all requests](../how-it-works.md#the-availability-rule) \
+         while no fault is active. \
          `splitbrain node` runs the buggy nodes.",
     );
 

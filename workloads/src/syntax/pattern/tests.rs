@@ -13,7 +13,8 @@ fn parse(value: &Value) -> Pattern {
 #[test]
 fn documented_examples_are_correct() {
     let page = include_str!("../../../../docs/reference/workload-files.md");
-    let rows: Vec<&str> = page
+    let (_, section) = page.split_once("\n## Message patterns\n").unwrap();
+    let rows: Vec<&str> = section
         .lines()
         .filter(|line| line.starts_with("| `"))
         .collect();
