@@ -88,7 +88,9 @@ serve()",
         target.trim()
     );
 
-    run_set_server(&env, &code, &format!("{FAULT}kind = 'corrupt'"));
+    let verdict = run_set_server(&env, &code, &format!("{FAULT}kind = 'corrupt'"));
 
+    // The fault has run, and has found only the link.
+    assert_unknown(&verdict, "coverage", "touched no file");
     assert_eq!(env.stdout("cat precious"), "text");
 }

@@ -73,7 +73,11 @@ fn repeated_appends_agree_with_brute_force() {
     let mut levels = Level::ISOLATION.to_vec();
     levels.retain(|level| level.implies(Level::ReadAtomic));
 
+    let mut case_count = 0;
+    let mut valid_count = 0;
+    let mut invalid_count = 0;
     for_every_nth_case(16, |seed, random| {
+        case_count += 1;
         let mut txns = small_history(false, random);
         add_repetitions(&mut txns, random.random_range(1..=3));
         // Even counting the variants of a list takes time and memory factorial in its appends.
@@ -90,8 +94,10 @@ fn repeated_appends_agree_with_brute_force() {
         let expected = satisfied_levels(&txns, true, &levels);
         if report.evidence().is_some() {
             let verdict = if expected.contains(&level) {
+                valid_count += 1;
                 Verdict::Valid
             } else {
+                invalid_count += 1;
                 Verdict::Invalid
             };
             assert_eq!(report.verdict(), verdict, "seed {seed}: {report}\n{txns:?}");
@@ -108,6 +114,12 @@ fn repeated_appends_agree_with_brute_force() {
             }
         }
     });
+
+    // Large cases and those without evidence were skipped.
+    assert!(
+        valid_count.min(invalid_count) > case_count / 20,
+        "{valid_count} valid and {invalid_count} invalid of {case_count} cases"
+    );
 }
 
 #[test]

@@ -130,7 +130,9 @@ fn a_node_starts_with_default_signals() {
         return;
     }
 
-    let name = "supervisor::tests::signals::a_node_starts_with_default_signals";
+    // The test runner names the thread after the test.
+    let thread = std::thread::current();
+    let name = thread.name().unwrap();
     let outcome = std::process::Command::new("sh")
         .args(["-c", r#"trap '' HUP INT QUIT TERM PIPE; exec "$@""#, "sh"])
         .arg(std::env::current_exe().unwrap())
@@ -138,11 +140,10 @@ fn a_node_starts_with_default_signals() {
         .env(SUBPROCESS_ENV_VAR, "1")
         .output()
         .unwrap();
-    assert!(
-        outcome.status.success(),
-        "{}",
-        String::from_utf8_lossy(&outcome.stdout)
-    );
+
+    // A name that matches no test would also succeed.
+    let report = String::from_utf8_lossy(&outcome.stdout);
+    assert!(report.contains("test result: ok. 1 passed"), "{report}");
 }
 
 async fn assert_no_signal_is_ignored() {
