@@ -12,7 +12,9 @@ use workloads::event::{ExitStatus, OutputTail, SelfReport};
 
 use super::spec::{RunFiles, redact_stderr};
 use crate::program::Settings;
-use crate::program::diagnose::{RunnerOutput, TestRecords, assertions, summarize_exit};
+use crate::program::diagnose::{
+    RunnerOutput, TestRecords, assertions, find_known_error, summarize_exit,
+};
 use crate::supervisor::StderrLog;
 
 const MIN_POLL_INTERVAL_NS: TimeNs = 10_000_000;
@@ -280,7 +282,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
             _ if self.files.is_private.get(node) == Some(&true) => redact_stderr(stderr_tail),
             _ => stderr_tail,
         };
-        let output = OutputTail::new(&last_lines);
+        let output = OutputTail::new(&last_lines, find_known_error(&last_lines));
         let exit = ExitInfo { summary, output };
         self.step(Input::Exited(node, exit));
     }

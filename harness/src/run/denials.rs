@@ -11,16 +11,8 @@ use vtime::World;
 use super::environment::recorded_environment;
 use crate::driver::RunSpec;
 use crate::program::Grant;
+use crate::program::diagnose::ErrorKind;
 use crate::program::sandbox_policy::{SandboxFactory, command_dir, is_system_path};
-
-/// The errors that a denial causes, in lowercase.
-const ERRORS: [&str; 5] = [
-    "no such file",
-    "not found",
-    "permission denied",
-    "read-only file system",
-    "not a git repository",
-];
 
 /// An access that would have succeeded in the user's shell.
 pub(super) struct Denial {
@@ -37,9 +29,7 @@ impl Denial {
         lines.iter().any(|line| {
             let mut words = line.split([' ', '/', ':', '\'', '"', '`']);
             words.any(|word| word == name)
-                && ERRORS
-                    .iter()
-                    .any(|error| line.to_lowercase().contains(error))
+                && (ErrorKind::FileMissing.is_in(line) || ErrorKind::WriteDenied.is_in(line))
         })
     }
 

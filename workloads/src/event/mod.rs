@@ -38,7 +38,7 @@ pub use exit::{BuildFailure, ExitStatus, ExitSummary, ResourceLimit, SandboxRest
 pub use language::Language;
 pub use node::{NodeEvent, NodeEventKind, ProblemEvent};
 pub use note::{DropReason, MessageNote};
-pub use output::{OutputTail, is_compiler_error};
+pub use output::{KnownError, OutputTail, is_compiler_error};
 pub use problem::{Problem, ProblemCategory};
 pub use report::{AssertionState, SelfReport};
 pub use start_error::StartError;

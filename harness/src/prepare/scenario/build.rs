@@ -26,6 +26,7 @@ use crate::prepare::build::{
 use crate::prepare::copy_project;
 use crate::prepare::race_detector::EXEMPTIONS_SCRIPT;
 use crate::prepare::recipe::GO_MODULE_SCRIPT;
+use crate::program::diagnose::find_known_error;
 use crate::program::sandbox_policy::builds_offline;
 use crate::program::{Grant, Program};
 use crate::supervisor::ClockMode;
@@ -298,7 +299,7 @@ impl BuildError {
                     lacks_dir: step.kind == StepKind::Build && step.program.dir.is_none(),
                     command,
                     failure,
-                    output: OutputTail::of_build(&error.output),
+                    output: OutputTail::of_build(&error.output, find_known_error(&error.output)),
                 }));
             }
         };

@@ -40,8 +40,9 @@ pub(crate) enum Lack {
     Dependency,
 }
 
+/// A pattern for the lines of one message.
 #[derive(Deserialize)]
-struct Message {
+pub(super) struct Message {
     pattern: String,
     #[cfg(test)]
     example: String,
@@ -62,7 +63,8 @@ impl Lack {
 }
 
 impl Message {
-    fn find_in<'a>(&self, output: &'a str) -> Option<&'a str> {
+    /// Returns the line of `output` that matches, if there is one.
+    pub(super) fn find_in<'a>(&self, output: &'a str) -> Option<&'a str> {
         // ASCII classes compile much faster than those of Unicode.
         let regex = RegexBuilder::new(&format!("^(?:{})$", self.pattern))
             .multi_line(true)
@@ -75,22 +77,28 @@ impl Message {
     }
 }
 
+/// Asserts that each pattern of `table` matches its example, and none of the table's lookalikes.
+#[cfg(test)]
+pub(super) fn assert_patterns_are_exact<Kind>(table: &BTreeMap<Kind, Vec<Message>>) {
+    let messages: Vec<&Message> = table.values().flatten().collect();
+    let mut lookalikes = String::new();
+    for message in &messages {
+        lookalikes += &format!("{}\n\n", message.lookalike);
+    }
+
+    for message in messages {
+        let output = format!("starting\n{}\nexiting", message.example);
+        assert!(message.find_in(&output).is_some(), "{}", message.pattern);
+        assert_eq!(message.find_in(&lookalikes), None, "{}", message.pattern);
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn each_pattern_matches_its_message_and_no_lookalike() {
-        let messages: Vec<&Message> = MESSAGES.values().flatten().collect();
-        let mut lookalikes = String::new();
-        for message in &messages {
-            lookalikes += &format!("{}\n\n", message.lookalike);
-        }
-
-        for message in messages {
-            let output = format!("starting\n{}\nexiting", message.example);
-            assert!(message.find_in(&output).is_some(), "{}", message.pattern);
-            assert_eq!(message.find_in(&lookalikes), None, "{}", message.pattern);
-        }
+        assert_patterns_are_exact(&MESSAGES);
     }
 }

@@ -5,9 +5,11 @@
 //! - `assertions`, `sanitizers`, `test_results`: what a program reports itself.
 //! - `location`: the source locations in all of these.
 //! - `messages`: the errors with which tools report that the machine lacks something.
+//! - `error_kinds`: the errors for which a report can name a remedy.
 //! - `stop_reason`: tells the limits of a program from the failures of the machine.
 
 pub(crate) mod assertions;
+mod error_kinds;
 mod location;
 mod messages;
 mod sanitizers;
@@ -17,6 +19,7 @@ pub(crate) mod stop_reason;
 mod test_results;
 mod uncaught;
 
+pub(crate) use error_kinds::{ErrorKind, find_known_error};
 pub(crate) use location::{find_own_line, parse_source_lines};
 pub(crate) use messages::Lack;
 pub(crate) use sanitizers::SanitizerParser;

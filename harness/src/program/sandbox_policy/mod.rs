@@ -27,6 +27,7 @@ use sandbox::Layers;
 use serde::{Deserialize, Serialize};
 use workloads::event::SandboxRestriction;
 
+use super::diagnose::ErrorKind;
 use crate::os;
 use crate::program::Settings;
 pub(crate) use aliases::{COMMAND_DIRS, command_dir, is_installed, is_system_path, path_aliases};
@@ -289,35 +290,21 @@ pub(crate) fn describe_layers(layers: Layers, has_network: bool) -> SandboxInfo 
 
 /// Returns the rule of the sandbox that a program's error message points to, if any.
 pub(crate) fn find_restriction(error: &str, settings: &Settings) -> Option<SandboxRestriction> {
-    const WRITE_ERRORS: [&str; 2] = ["read-only file system", "permission denied"];
-    const READ_ERRORS: [&str; 7] = [
-        "can't open file",
-        "classnotfound",
-        "no module named",
-        "cannot find module",
-        "cannot load such",
-        "shared object",
-        "no such file or directory: '/",
-    ];
-    const IPC_NAMES: [&str; 3] = ["shmget", "semget", "shared memory segment"];
-
     if settings.trust() == Trust::Submission && error.contains("splitbrain:") {
         return Some(SandboxRestriction::Harness);
     }
     // The other restrictions apply only in a sandbox.
     settings.layers?;
 
-    let error = error.to_lowercase();
-    let contains_any = |patterns: &[&str]| patterns.iter().any(|pattern| error.contains(pattern));
-    if contains_any(&WRITE_ERRORS) {
+    if ErrorKind::WriteDenied.is_in(error) {
         Some(SandboxRestriction::Write)
-    } else if error.contains("/../") && !settings.trust().is_graded() {
+    } else if ErrorKind::PathInParent.is_in(error) && !settings.trust().is_graded() {
         Some(SandboxRestriction::Parent)
-    } else if contains_any(&READ_ERRORS) {
+    } else if ErrorKind::CodeMissing.is_in(error) {
         Some(SandboxRestriction::Read)
-    } else if contains_any(&IPC_NAMES) && error.contains("not implemented") {
+    } else if ErrorKind::IpcUnsupported.is_in(error) {
         Some(SandboxRestriction::Ipc)
-    } else if error.contains("address family not supported") {
+    } else if ErrorKind::NetworkUnsupported.is_in(error) {
         Some(SandboxRestriction::Network)
     } else {
         None
