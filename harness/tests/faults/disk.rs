@@ -80,15 +80,17 @@ fn corruption_does_not_follow_a_link_out_of_the_node() {
     let target = env.stdout("realpath precious");
     let code = format!(
         "
-if not os.path.islink('x'):
-    open('x', 'w').write('x')
-    os.remove('x')
-    os.symlink('/.{}', 'x')
-serve()",
-        target.trim()
+if not os.path.islink('link'):
+    open('link', 'w').write('x')
+    os.remove('link')
+    os.symlink('/.{}', 'link')
+{}",
+        target.trim(),
+        server("pass")
     );
+    let fault = format!("{FAULT}kind = 'corrupt'\nfile = 'link'");
 
-    let verdict = run_set_server(&env, &code, &format!("{FAULT}kind = 'corrupt'"));
+    let verdict = run_set_server(&env, &code, &fault);
 
     // The fault has run, and has found only the link.
     assert_unknown(&verdict, "coverage", "touched no file");
