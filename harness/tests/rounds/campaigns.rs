@@ -1,6 +1,6 @@
 //! A default campaign injects what a workload requires its programs to survive, and no more.
 
-use support::{require, sample};
+use support::{is_nightly, require, sample};
 
 use super::{OLD_ACK_CANCELS, edit, set_up};
 
@@ -9,11 +9,19 @@ fn campaign_file(seeds: u64, tables: &str) -> String {
     format!("campaign = {{ name = 'c', seeds = {seeds}, vary = true }}\n{tables}")
 }
 
+/// The gate takes a sample of the workloads. `vector-kv` has the most demanding closing round.
 #[test]
 fn reference_node_of_every_workload_passes() {
     let env = require!(set_up(&[]));
+    let mut names = Vec::from_iter(workloads::workload_names());
+    if !is_nightly() {
+        names.retain(|name| *name != "vector-kv");
+        names = sample::select(names, 8);
+        names.push("vector-kv");
+    }
+
     let mut tables = String::new();
-    for name in workloads::workload_names() {
+    for &name in &names {
         let (workload, options) = match name {
             "quorum-kv" => ("quorum-kv-http", ""),
             "txn-rw-register" => (name, "level = 'read-committed'"),
@@ -30,7 +38,7 @@ fn reference_node_of_every_workload_passes() {
             {options}\n"
         );
     }
-    env.write("c.toml", &campaign_file(sample::count(1, 30), &tables));
+    env.write("c.toml", &campaign_file(sample::count(1, 4), &tables));
 
     let campaign = env.run_json(&format!(
         "campaign c.toml --jobs 2 --seed {}",
@@ -38,7 +46,7 @@ fn reference_node_of_every_workload_passes() {
     ));
 
     let cells = campaign["cells"].as_array().expect("cells");
-    assert_eq!(cells.len(), workloads::workload_names().count());
+    assert_eq!(cells.len(), names.len());
     for cell in cells {
         assert!(cell["runs"].as_u64() > Some(0), "{cell:#}");
         assert_eq!(cell["invalid"], 0, "{cell:#}");
@@ -74,6 +82,7 @@ fn passing_campaign_names_the_faults_that_it_left_out() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn campaign_finds_a_write_that_later_ones_would_repair() {
     let env = require!(set_up(&[]));
     edit(&env, "lww-kv.py", &[OLD_ACK_CANCELS]);

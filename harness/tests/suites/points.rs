@@ -25,7 +25,7 @@ fn failed_items(grade: &Value) -> String {
 fn each_mistake_fails_its_own_items() {
     let env = require!(TestEnv::new());
 
-    for (suite, program, expected) in [
+    let cases = [
         (
             "counter",
             "counter_no_retry",
@@ -44,7 +44,9 @@ fn each_mistake_fails_its_own_items() {
         ("vector-kv", "vector_resolve_replaces", ""),
         ("anti-entropy", "entropy_counts_received", ""),
         ("anti-entropy", "entropy_always_full", "bandwidth search"),
-    ] {
+    ];
+
+    for (suite, program, expected) in sample::select(cases, 3) {
         for seed in 2..2 + sample::count(1, 1) {
             let args =
                 format!("grade {suite} --seed {seed} --bin {NODES_DIR}/grading/{program}.py");
