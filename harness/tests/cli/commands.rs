@@ -102,6 +102,7 @@ fn every_command_has_a_case() {
 fn every_list_has_its_entries() {
     for (kind, entry) in [
         ("suites", "counter ... (100 points)"),
+        ("suites", "raft ... gossip-glomers"),
         ("scenarios", "redis-sentinel"),
         ("nodes", "g-counter"),
         ("bugs", "local-only"),

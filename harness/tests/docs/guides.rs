@@ -135,6 +135,14 @@ fn assert_custom_model_is_used(env: &TestEnv) {
         .stdout;
     assert!(output.contains("was not started"), "{output}");
 
+    // Neither do the other commands that read a run.
+    env.assert_succeeds("mv model.py real.py");
+    env.write("model.py", "#!/bin/sh\ntouch \"${0%/*}/started\"");
+    for args in ["log runs/latest", "report runs/latest", "list runs"] {
+        env.assert_succeeds(&format!("XDG_STATE_HOME=$PWD/other splitbrain {args}"));
+    }
+    env.assert_succeeds("test ! -e started && mv real.py model.py");
+
     // A foreign run cannot even select a model that this user has approved.
     env.assert_succeeds("echo '# edited' >> runs/latest/workload.toml");
     let output = env.assert_exits("splitbrain check runs/latest", 3).stdout;

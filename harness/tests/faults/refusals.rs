@@ -13,6 +13,21 @@ fn run_task(env: &TestEnv, code: &str, flags: &str) -> Value {
 }
 
 #[test]
+fn raw_socket_is_refused_with_a_note() {
+    let env = require!(set_up());
+    let code = "from socket import *\nsocket(AF_INET, SOCK_RAW, IPPROTO_ICMP)";
+
+    let run = run_task(&env, code, "");
+
+    // An ordinary user gets no raw socket on Linux either.
+    assert_verdict(&run, "invalid", "Protocol not supported");
+    assert!(
+        run.to_string().contains("for a protocol other than"),
+        "{run}"
+    );
+}
+
+#[test]
 fn failure_after_a_refusal_is_unknown() {
     let env = require!(set_up());
     let probe = "import ctypes\nring = ctypes.CDLL(None).syscall(425, 8, bytes(120))\n";

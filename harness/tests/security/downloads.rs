@@ -125,9 +125,8 @@ fn npm_needs_consent_for_a_url_even_behind_a_package_of_the_registry() {
     grade(&course, &variable, flags).assert_points("eve", Some(10));
 }
 
-#[test]
-fn cargo_needs_consent_for_a_repository_or_an_index() {
-    let course = require!(Course::new(&["cargo"]));
+in_every_setup!(cargo_needs_consent_for_a_repository_or_an_index, tools: &["cargo"]);
+fn cargo_needs_consent_for_a_repository_or_an_index(course: &Course) {
     let private = Server::start(|_| Vec::new());
     let url = &private.url;
     for (student, source) in [
@@ -140,11 +139,11 @@ fn cargo_needs_consent_for_a_repository_or_an_index() {
         let manifest = format!(
             "package = {{ name = 'a', version = '0.1.0' }}\ndependencies.b = {{ {source} }}"
         );
-        write_student(&course, student, "cargo build", "Cargo.toml", &manifest);
+        write_student(course, student, "cargo build", "Cargo.toml", &manifest);
         course.write(&format!("class/{student}/src/main.rs"), "fn main() {}");
     }
 
-    let class = grade(&course, "", "");
+    let class = grade(course, "", "");
 
     private.assert_unused();
     assert_refused(&class, "eve", &format!("{url}/repository"));

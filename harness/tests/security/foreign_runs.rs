@@ -187,6 +187,17 @@ fn logs_outside_the_run_are_not_read() {
 }
 
 #[test]
+fn report_replaces_a_received_page() {
+    let env = require!(foreign_run());
+    env.write("sent/report.html", &format!("<script>{CANARY}</script>"));
+
+    expect(&env, "splitbrain report sent", 0);
+
+    let page = expect(&env, "cat sent/report.html", 0);
+    assert!(page.contains("FAIL"), "{page}");
+}
+
+#[test]
 fn output_does_not_follow_links() {
     let env = require!(foreign_run());
     env.write("victim/plan.json", CANARY);

@@ -283,7 +283,6 @@ fn user_with_landlock_is_refused() {
 }
 
 #[test]
-#[ignore = "slow"]
 fn user_without_landlock_is_refused() {
     assert_all_steps_are_refused(User::Ordinary, Level::Bare);
 }

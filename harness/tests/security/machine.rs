@@ -133,16 +133,15 @@ fn hung_worker_is_killed_at_its_deadline() {
     assert_eq!(output.json()["points"], 30, "{output}");
 }
 
-#[test]
-fn total_memory_is_limited_and_costs_one_item() {
-    let course = require!(Course::new(&[]));
+in_every_setup!(total_memory_is_limited_and_costs_one_item, tools: &[]);
+fn total_memory_is_limited_and_costs_one_item(course: &Course) {
     // Each mapping counts, so this takes only 50 MiB of real memory.
     let share_memory = "
 import mmap
 file = os.memfd_create('shared')
 os.ftruncate(file, 50 << 20)
 views = [mmap.mmap(file, 0, mmap.MAP_SHARED | mmap.MAP_POPULATE) for _ in range(50)]";
-    write_course(&course, &format!("{share_memory}{WAIT_AT_GATE}"));
+    write_course(course, &format!("{share_memory}{WAIT_AT_GATE}"));
 
     let class = course.grade_class("--memory-limit 64 --sandbox-read gate");
 

@@ -18,6 +18,7 @@ fn no_result_has_a_value_but_a_replay_names_its_change() {
     env.assert_succeeds(&format!(
         "export {variables}
         splitbrain {ECHO_ARGS} --env TOKEN --out run --junit run.xml --bin python3 -- node.py &&
+        splitbrain {ECHO_ARGS} --env TOKEN --out off --sandbox off --bin python3 -- node.py &&
         splitbrain replay run --out again | grep identical &&
         splitbrain report run --bundle run.tar.zst && splitbrain replay run.tar.zst --out unpacked"
     ));

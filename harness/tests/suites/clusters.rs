@@ -109,6 +109,21 @@ fn every_item_has_a_requirement_and_every_requirement_a_bug() {
 }
 
 #[test]
+fn quorum_store_must_not_succeed_without_a_quorum() {
+    let env = require!(TestEnv::new());
+    let suite = load_suite("quorum-kv");
+    let bugs = load_bugs();
+
+    for (item, bug) in [
+        ("no-write-quorum", "ack-without-quorum"),
+        ("no-read-quorum", "read-alone"),
+    ] {
+        assert_eq!(run_item(&env, &suite, item, &[]), "valid", "{item}");
+        assert_eq!(run_item(&env, &suite, item, &bugs[bug]), "invalid", "{bug}");
+    }
+}
+
+#[test]
 #[ignore = "slow"]
 fn each_item_passes_the_correct_program_and_catches_its_bugs() {
     let env = require!(TestEnv::new());

@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use support::test_env::TestEnv;
-use support::{Skip, binary, is_nightly, require, sample};
+use support::{Skip, binary, host, is_nightly, require, sample};
 
 use super::programs::PROGRAMS;
 use super::run::FAULT_RUN_FLAGS;
@@ -166,7 +166,7 @@ fn assert_language_replays(language: &str) {
 
 #[test]
 fn compiled_programs() {
-    for language in ["C", "Rust", "Go"] {
+    for language in sample::select(["Go", "C", "Rust"], 2) {
         assert_language_replays(language);
     }
 }
@@ -227,6 +227,18 @@ fn redis() {
     let env = require!(set_up());
 
     assert_replays(&env, "redis-sentinel", 0);
+}
+
+#[test]
+fn server_runs_without_root() {
+    let env = require!(set_up());
+    require!(host::program("redis-server"));
+    let script = "
+        test $(id -u) = 0 && user='setpriv --reuid=4321 --regid=4321 --clear-groups'
+        chmod 777 ci && cd ci
+        HOME=$PWD PATH=$OLDPWD/tools:/usr/bin:/bin $user splitbrain test redis-sentinel --seed 1";
+
+    env.assert_prints(script, 1, "FAIL: Lost element");
 }
 
 #[test]

@@ -21,8 +21,8 @@
 //!   `tracer::syscalls` has the table of system calls and their handlers, one file per family.
 //!
 //! Virtual time requires Linux and an architecture that `build.rs` recognizes. On other targets,
-//! the `unsupported` module reports that it is unavailable. See `docs/reference/virtual-time.md` for
-//! the design.
+//! the `unsupported` module reports that it is unavailable. See `docs/reference/virtual-time.md`
+//! for the design.
 
 mod aliases;
 mod capabilities;

@@ -32,3 +32,25 @@ impl Drop for AffinityGuard {
         let _result = sched_setaffinity(CALLING_THREAD, &self.0);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn thread_has_one_cpu_until_the_guard_is_dropped() {
+        let cpu_count = || {
+            let cpus = sched_getaffinity(CALLING_THREAD).unwrap();
+            (0..CpuSet::count())
+                .filter(|cpu| cpus.is_set(*cpu) == Ok(true))
+                .count()
+        };
+        let original_count = cpu_count();
+
+        let guard = pin_to_one_cpu().unwrap();
+        assert_eq!(cpu_count(), 1);
+
+        drop(guard);
+        assert_eq!(cpu_count(), original_count);
+    }
+}

@@ -173,3 +173,22 @@ fn read_campaign_file(name: &str) -> Result<Option<String>, FatalError> {
         .any(|key| tables.contains_key(*key));
     Ok((tables.contains_key("campaign") || !is_other_file).then_some(text))
 }
+
+#[cfg(test)]
+mod tests {
+    use clap::FromArgMatches;
+
+    use super::*;
+
+    #[test]
+    fn flags_without_a_budget_get_five_minutes() {
+        let command = SourceArgs::augment_args(clap::Command::new("campaign"));
+        let matches = command.get_matches_from(["campaign", "-w", "echo", "--bin", "node.py"]);
+        let args = SourceArgs::from_arg_matches(&matches).unwrap();
+
+        let source = args.load(&Settings::unsandboxed()).unwrap();
+
+        let file: toml::Table = source.text.parse().unwrap();
+        assert_eq!(file["campaign"]["time_budget"].as_float(), Some(5.0));
+    }
+}
