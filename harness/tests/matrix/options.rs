@@ -143,7 +143,7 @@ fn option_changes_the_run_or_is_refused() {
     let cells = product(&OPTIONS, &SCENARIOS);
 
     let mut baselines = BTreeMap::new();
-    check_cells(cells, 9, |&(option, scenario)| {
+    check_cells(cells, 17, |&(option, scenario)| {
         let (key, mut value, context) = option;
         // Only nodes on stdio have services, so the others are already without them.
         if key == "services" && scenario != "stdio" {

@@ -155,7 +155,7 @@ fn every_command_works_with_every_transport() {
 
     let setups = product(&[Fault::Power, Fault::Partition], &TRANSPORTS);
     let cells = product(&COMMANDS, &setups);
-    check_cells(cells, 13, |&(case, (fault, transport))| {
+    check_cells(cells, 23, |&(case, (fault, transport))| {
         for (is_broken, expected) in [(false, case.correct), (true, case.broken)] {
             write_scenario(&env, transport, fault, is_broken);
             if case.args.contains(" run") {

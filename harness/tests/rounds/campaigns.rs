@@ -16,7 +16,7 @@ fn reference_node_of_every_workload_passes() {
     let mut names = Vec::from_iter(workloads::workload_names());
     if !is_nightly() {
         names.retain(|name| *name != "vector-kv");
-        names = sample::select(names, 8);
+        names = sample::select(names, 19);
         names.push("vector-kv");
     }
 
@@ -99,7 +99,8 @@ fn commands_accept_the_layouts_of_grade() {
     let env = require!(set_up(&["go", "tar"]));
     env.assert_succeeds("tar czf roles.tar.gz quorum-kv; mkdir project; cp counter.py project");
 
-    for flag in ["--dir quorum-kv", "--dir roles.tar.gz", "--bin quorum-kv"] {
+    let flags = ["--dir roles.tar.gz", "--dir quorum-kv", "--bin quorum-kv"];
+    for flag in sample::select(flags, 3) {
         env.assert_succeeds(&format!("splitbrain test quorum-kv-overwrite {flag}"));
     }
     env.assert_succeeds("splitbrain test -w g-counter --time-limit 2 --dir project");

@@ -18,7 +18,7 @@ fn assert_caught(env: &TestEnv, (suite, item): (&str, &str), edits: &[Edit], kin
 #[test]
 fn correct_solutions_pass_forty_rounds_with_fixed_seeds() {
     let env = require!(set_up(&[]));
-    for suite in sample::select(["counter", "lww-kv", "vector-kv", "anti-entropy"], 2) {
+    for suite in sample::select(["counter", "lww-kv", "vector-kv", "anti-entropy"], 4) {
         let grade = env.run_json(&format!("grade {suite} --seed 99 --bin {suite}.py"));
         assert_eq!(grade["points"], 100, "{grade:#}");
 

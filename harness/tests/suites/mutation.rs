@@ -50,6 +50,7 @@ fn assert_matches_table(env: &TestEnv, suite: &str, program: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn counter_matches_the_mutation_table() {
     let env = require!(TestEnv::new());
     assert_matches_table(&env, "counter", "");

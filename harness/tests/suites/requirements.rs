@@ -223,7 +223,7 @@ fn suites_catch_every_requirement_bug() {
     for workload in built_in_workloads() {
         let runs = graded_runs(workload, &suites);
         let is_simulated = nodes::NODES.iter().any(|node| node.name == workload.name);
-        for (requirement, bug) in sample::select(own_requirements(workload), 3) {
+        for (requirement, bug) in sample::select(own_requirements(workload), 5) {
             let check = requirement.check.as_str();
             let candidates: Vec<&RunOptions> = runs
                 .iter()

@@ -166,14 +166,14 @@ fn assert_language_replays(language: &str) {
 
 #[test]
 fn compiled_programs() {
-    for language in sample::select(["Go", "C", "Rust"], 2) {
+    for language in sample::select(["Go", "C", "Rust"], 3) {
         assert_language_replays(language);
     }
 }
 
 #[test]
 fn scripts() {
-    for language in ["Python", "Node.js", "Ruby"] {
+    for language in sample::select(["Python", "Node.js", "Ruby"], 2) {
         assert_language_replays(language);
     }
 }

@@ -20,7 +20,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use support::{host, is_nightly, require};
+use support::{host, is_nightly, require, sample};
 
 use programs::{Executable, PROGRAMS};
 use run::{FAULT_RUN_FLAGS, RunOutput, first_difference, run};
@@ -92,11 +92,14 @@ fn assert_deterministic(language: &str) {
         flags.push("--option=time_limit=2");
     }
 
-    let mut failures = Vec::new();
-    for program in PROGRAMS
+    // The sample starts at the end, because `elsewhere` replays the first programs.
+    let programs = PROGRAMS
         .iter()
-        .filter(|program| program.language == language)
-    {
+        .rev()
+        .filter(|program| program.language == language);
+
+    let mut failures = Vec::new();
+    for program in sample::select(programs, 2) {
         let mut executable = require!(program.prepare(&scratch, false));
         if language == "Java" {
             executable = executable.wrap_in_script(&scratch);

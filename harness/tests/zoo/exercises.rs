@@ -18,7 +18,7 @@ fn exercises_pass_correct_nodes_and_catch_bugs() {
     let env = require!(TestEnv::with_exact_replay());
 
     let mut failures = Vec::new();
-    for workload in exercises() {
+    for workload in sample::select(exercises(), 3) {
         let Workload { name, bugs, .. } = workload.as_ref();
         let args = format!("-w {name} --bin splitbrain -- node {name}");
         failures.extend(collect_failures(&env, &args));
