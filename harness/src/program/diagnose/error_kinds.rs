@@ -1,5 +1,6 @@
 //! Recognizes common errors of a program that has failed, so that its report can name a remedy.
-//! `error_kinds.toml` has the patterns.
+//! `error_kinds.toml` has the patterns. They are looser than those of `messages`, so a match alone
+//! never changes a verdict. `run::denials` also requires that the tracer has seen the access.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;

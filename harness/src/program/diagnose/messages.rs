@@ -4,9 +4,9 @@
 //! any of them, so they only ever raise a suspicion. `messages.toml` has the patterns.
 
 use std::collections::BTreeMap;
-use std::sync::LazyLock;
+use std::sync::{LazyLock, OnceLock};
 
-use regex::bytes::RegexBuilder;
+use regex::bytes::{Regex, RegexBuilder};
 use serde::Deserialize;
 
 static MESSAGES: LazyLock<BTreeMap<Lack, Vec<Message>>> =
@@ -44,6 +44,9 @@ pub(crate) enum Lack {
 #[derive(Deserialize)]
 pub(super) struct Message {
     pattern: String,
+    /// The pattern, compiled when it is first used.
+    #[serde(skip)]
+    regex: OnceLock<Regex>,
     #[cfg(test)]
     example: String,
     #[cfg(test)]
@@ -66,11 +69,13 @@ impl Message {
     /// Returns the line of `output` that matches, if there is one.
     pub(super) fn find_in<'a>(&self, output: &'a str) -> Option<&'a str> {
         // ASCII classes compile much faster than those of Unicode.
-        let regex = RegexBuilder::new(&format!("^(?:{})$", self.pattern))
-            .multi_line(true)
-            .unicode(false)
-            .build()
-            .expect("the pattern is valid");
+        let regex = self.regex.get_or_init(|| {
+            RegexBuilder::new(&format!("^(?:{})$", self.pattern))
+                .multi_line(true)
+                .unicode(false)
+                .build()
+                .expect("the pattern is valid")
+        });
         let captures = regex.captures(output.as_bytes())?;
         let line = captures.name("line").or(captures.get(0))?;
         Some(output[line.range()].trim())
