@@ -3,6 +3,7 @@
 use support::test_env::TestEnv;
 use support::{host, require};
 
+use crate::reports::html::Server;
 use crate::workloads::collect_failures;
 
 #[test]
@@ -135,18 +136,22 @@ fn assert_custom_model_is_used(env: &TestEnv) {
         .stdout;
     assert!(output.contains("was not started"), "{output}");
 
-    // Neither do the other commands that read a run.
-    env.assert_succeeds("mv model.py real.py");
-    env.write("model.py", "#!/bin/sh\ntouch \"${0%/*}/started\"");
-    for args in ["log runs/latest", "report runs/latest", "list runs"] {
-        env.assert_succeeds(&format!("XDG_STATE_HOME=$PWD/other splitbrain {args}"));
-    }
-    env.assert_succeeds("test ! -e started && mv real.py model.py");
-
     // A foreign run cannot even select a model that this user has approved.
     env.assert_succeeds("echo '# edited' >> runs/latest/workload.toml");
     let output = env.assert_exits("splitbrain check runs/latest", 3).stdout;
     assert!(output.contains("was not started"), "{output}");
+
+    // No other command that reads a foreign run starts its model.
+    env.write("model.py", "#!/bin/sh\ntouch \"${0%/*}/started\"");
+    env.assert_succeeds("mkdir received && cp -r runs/latest/. received/run");
+    env.assert_succeeds("splitbrain log received/run && splitbrain report received/run");
+    env.assert_succeeds("splitbrain list runs received && rm received/run/report.html");
+    let page = Server::start(env, "received").get("/run/report.html");
+    assert!(page.contains("auction"), "{page}");
+    assert!(!env.file_path("started").exists());
+
+    env.assert_exits("splitbrain check bids.jsonl --model ./model.py", 3);
+    assert!(env.file_path("started").exists());
 
     let crashes_after_init = r#"#!/usr/bin/env python3
 input()

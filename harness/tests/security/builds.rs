@@ -6,7 +6,7 @@ use std::process::{Child, Stdio};
 
 use support::{CommandExt, require};
 
-use super::course::{Class, Course, GRADE_CLASS, node};
+use super::course::{Class, Course, GRADE_CLASS, Level, User, node};
 
 /// A running `registry.py`.
 struct Registry<'a> {
@@ -184,10 +184,17 @@ func main() { syscall.Exec("/usr/bin/python3", []string{"python3", "-c", lib.Cod
     class.assert_points("eve", Some(0));
 }
 
+/// An ordinary user may be unable to read the toolchain that runs this test.
 #[test]
 fn cargo_runs_no_code_of_the_project_with_a_network() {
-    let course = require!(Course::new(&["git", env!("CARGO")]));
-    let registry = Registry::start(&course);
+    for (user, level) in [(User::Current, Level::Full), (User::Root, Level::Partial)] {
+        let course = require!(Course::with_setup(user, level, &["git", env!("CARGO")]));
+        assert_cargo_runs_no_code_with_a_network(&course);
+    }
+}
+
+fn assert_cargo_runs_no_code_with_a_network(course: &Course) {
+    let registry = Registry::start(course);
     course.write(
         "lib/Cargo.toml",
         "package = { name = 'lib', version = '1.0.0' }",
@@ -225,10 +232,9 @@ fn main() { let _ = Command::new("python3").args(["-c", lib::CODE]).exec(); }"#;
     assert!(!registry.has_escaped());
 }
 
-#[test]
-fn npm_runs_scripts_only_without_a_network() {
-    let course = require!(Course::new(&["npm"]));
-    let registry = Registry::start(&course);
+in_every_setup!(npm_runs_scripts_only_without_a_network, tools: &["npm"]);
+fn npm_runs_scripts_only_without_a_network(course: &Course) {
+    let registry = Registry::start(course);
     let package = serde_json::json!({
         "main": "index.js",
         "dependencies": {"lib": format!("{}/lib.tgz", registry.url), "local": "file:local"},
@@ -245,10 +251,9 @@ fn npm_runs_scripts_only_without_a_network() {
     assert!(!registry.has_escaped());
 }
 
-#[test]
-fn pip_downloads_only_wheels() {
-    let course = require!(Course::new(&["/usr/bin/pip3"]));
-    let registry = Registry::start(&course);
+in_every_setup!(pip_downloads_only_wheels, tools: &["/usr/bin/pip3"]);
+fn pip_downloads_only_wheels(course: &Course) {
+    let registry = Registry::start(course);
     let hostile = format!(
         "--no-binary :all:\nsource\n{}/source-1.tar.gz",
         registry.url

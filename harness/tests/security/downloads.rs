@@ -6,7 +6,7 @@ use std::net::TcpListener;
 use std::sync::mpsc::{Receiver, channel};
 
 use serde_json::json;
-use support::{CommandExt, require};
+use support::CommandExt;
 
 use super::course::{Class, Course, GRADE_CLASS, node};
 
@@ -77,10 +77,9 @@ fn assert_refused(class: &Class, student: &str, address: &str) {
     assert!(grade.contains("--allow-url-dependencies"), "{grade}");
 }
 
-#[test]
-fn npm_needs_consent_for_a_url_even_behind_a_package_of_the_registry() {
-    let course = require!(Course::new(&["npm", "tar"]));
-    let archive = pack(&course);
+in_every_setup!(npm_needs_consent_for_a_url_even_behind_a_package_of_the_registry, tools: &["npm", "tar"]);
+fn npm_needs_consent_for_a_url_even_behind_a_package_of_the_registry(course: &Course) {
+    let archive = pack(course);
     let private = Server::start(|_| vec![("/notes.tgz", archive.clone())]);
     let address = format!("{}/notes.tgz", private.url);
     let registry = Server::start(|url| {
@@ -110,11 +109,11 @@ fn npm_needs_consent_for_a_url_even_behind_a_package_of_the_registry() {
         ("ida", "relay", "1.0.0"),
     ] {
         let manifest = json!({"dependencies": {name: source}}).to_string();
-        write_student(&course, student, &build, "package.json", &manifest);
+        write_student(course, student, &build, "package.json", &manifest);
     }
     let variable = format!("npm_config_registry={}", registry.url);
 
-    let class = grade(&course, &variable, "--env npm_config_registry");
+    let class = grade(course, &variable, "--env npm_config_registry");
 
     private.assert_unused();
     class.assert_points("amy", Some(10));
@@ -122,7 +121,7 @@ fn npm_needs_consent_for_a_url_even_behind_a_package_of_the_registry() {
     assert_refused(&class, "ida", &address);
 
     let flags = "--env npm_config_registry --allow-url-dependencies";
-    grade(&course, &variable, flags).assert_points("eve", Some(10));
+    grade(course, &variable, flags).assert_points("eve", Some(10));
 }
 
 in_every_setup!(cargo_needs_consent_for_a_repository_or_an_index, tools: &["cargo"]);
@@ -150,13 +149,12 @@ fn cargo_needs_consent_for_a_repository_or_an_index(course: &Course) {
     assert_refused(&class, "ida", &format!("sparse+{url}/"));
 }
 
-#[test]
-fn go_does_not_fall_back_to_the_host_of_a_module() {
-    let course = require!(Course::new(&["go"]));
+in_every_setup!(go_does_not_fall_back_to_the_host_of_a_module, tools: &["go"]);
+fn go_does_not_fall_back_to_the_host_of_a_module(course: &Course) {
     let proxy = Server::start(|_| Vec::new());
     for (student, requirement) in [("eve", ""), ("ida", "require private.invalid/notes v1.0.0")] {
         let manifest = format!("module a\ngo 1.18\n{requirement}");
-        write_student(&course, student, "go build .", "go.mod", &manifest);
+        write_student(course, student, "go build .", "go.mod", &manifest);
         let source = "package main\nimport _ \"private.invalid/notes\"\nfunc main() {}";
         course.write(&format!("class/{student}/main.go"), source);
     }
@@ -165,7 +163,7 @@ fn go_does_not_fall_back_to_the_host_of_a_module() {
     let url = &proxy.url;
     let variables = format!("GOPROXY={url},direct HTTPS_PROXY={url} GOSUMDB=off");
     let class = grade(
-        &course,
+        course,
         &variables,
         "--env GOPROXY --env HTTPS_PROXY --env GOSUMDB",
     );

@@ -9,7 +9,7 @@ use serde_json::Value;
 use support::proc::{find_pids_by_arg, poll_until};
 use support::{CommandExt, Output, Skip, require};
 
-use super::course::{Course, GRADE_CLASS, echo_item, node};
+use super::course::{Course, GRADE_CLASS, Level, User, echo_item, node};
 
 /// Takes the name `waiting`, and computes for as long as the gate is closed.
 const WAIT_AT_GATE: &str = "
@@ -78,6 +78,13 @@ fn causes(grade: &Value) -> Vec<&str> {
         .iter()
         .map(|item| item["cause"].as_str().unwrap_or_default())
         .collect()
+}
+
+#[test]
+fn outside_kill_costs_no_points_without_a_sandbox() {
+    let course = require!(Course::with_setup(User::Ordinary, Level::Bare, &[]));
+
+    outside_kill_is_retried_and_then_not_graded(&course);
 }
 
 in_every_setup!(outside_kill_is_retried_and_then_not_graded, tools: &[]);
@@ -162,8 +169,8 @@ fn files_in_memory_count_towards_the_memory_limit() {
     assert!(note.contains("--memory-limit"), "{note}");
 }
 
+/// This takes 2.5 GiB of memory, which other graders would notice. nextest therefore runs it alone.
 #[test]
-#[ignore = "it fills 2.5 GiB of a file system in memory"]
 fn files_that_no_process_holds_are_limited_too() {
     let course = require!(Course::new(&[]));
     let park_in_socket = "
