@@ -468,9 +468,7 @@ impl World {
                 registers.restore_arg(index, *value);
             }
         }
-        if let Some(result) = fixups.result
-            && registers.return_value() > 0
-        {
+        if let Some(result) = fixups.replacement_for(registers.return_value()) {
             registers.set_return_value(result);
         }
         arch::set_registers(thread.tid, &registers);

@@ -210,7 +210,7 @@ pub(crate) enum ResumeAction {
 pub(crate) struct Fixups {
     /// Original values of the arguments that the tracer replaced.
     pub(crate) args: [Option<u64>; 6],
-    /// Replacement for a positive return value.
+    /// Replacement for the return value of a call that succeeds.
     pub(crate) result: Option<i64>,
     /// Address and value of an `int` to write to tracee memory if the call succeeds.
     pub(crate) memory: Option<(u64, i32)>,
@@ -224,6 +224,15 @@ pub(crate) struct Fixups {
     pub(crate) sends_descriptors: bool,
     /// The time until which the thread then waits for its disk.
     pub(crate) disk_wait_ns: Option<TimeNs>,
+}
+
+impl Fixups {
+    /// Returns the value that replaces `returned`, if any. Only an error replaces 0, with which
+    /// `wait4` reports that it has found no process.
+    pub(crate) fn replacement_for(&self, returned: i64) -> Option<i64> {
+        self.result
+            .filter(|result| returned > 0 || (returned == 0 && *result < 0))
+    }
 }
 
 /// Address in tracee memory of a structure that identifies a signal's sender.

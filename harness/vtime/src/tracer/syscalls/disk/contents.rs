@@ -145,12 +145,8 @@ impl Target {
         space: Option<&Range<u64>>,
         line: fmt::Arguments<'_>,
     ) -> Option<Outcome> {
-        if let Some(Obstacle { fault, errno, .. }) = self.find_obstacle(world, space) {
-            world.disks.hit(self.node, fault, &self.file.path, false);
-            world
-                .disk(self.node)
-                .log(self.node, format_args!("{line}: {errno:?}"));
-            return Some(Outcome::failure(errno as i32));
+        if let Some(obstacle) = self.find_obstacle(world, space) {
+            return Some(self.fail(world, &obstacle, line));
         }
 
         let disk = world.disk(self.node);
@@ -159,6 +155,51 @@ impl Target {
         }
         disk.log(self.node, line);
         None
+    }
+
+    /// Records the allocation of `range`. As on ext4, a call that runs out of space keeps the blocks
+    /// and the length that it has reached.
+    fn allocate(
+        &self,
+        world: &mut World,
+        call: &Syscall,
+        change: fn(Range<u64>) -> Change,
+        mut range: Range<u64>,
+    ) -> Option<Outcome> {
+        let count = range.end - range.start;
+        let line = format!(
+            "allocate {:?}, {count} bytes at {}",
+            self.file.path, range.start
+        );
+
+        let Some(obstacle) = self.find_obstacle(world, Some(&range)) else {
+            let disk = world.disk(self.node);
+            disk.before_change(self.node, &self.file, &change(range));
+            disk.log(self.node, format_args!("{line}"));
+            return None;
+        };
+
+        let mut outcome = self.fail(world, &obstacle, format_args!("{line}"));
+        if obstacle.limit > range.start {
+            range.end = obstacle.limit;
+            let mut args = call.args;
+            args[3] = range.end - range.start;
+            outcome.args = Some(args);
+            world
+                .disk(self.node)
+                .before_change(self.node, &self.file, &change(range));
+        }
+        Some(outcome)
+    }
+
+    /// Records that `obstacle` has stopped a change of the layout, and returns its error.
+    fn fail(&self, world: &mut World, obstacle: &Obstacle, line: fmt::Arguments<'_>) -> Outcome {
+        let Obstacle { fault, errno, .. } = *obstacle;
+        world.disks.hit(self.node, fault, &self.file.path, false);
+        world
+            .disk(self.node)
+            .log(self.node, format_args!("{line}: {errno:?}"));
+        Outcome::failure(errno as i32)
     }
 }
 
@@ -223,14 +264,14 @@ pub(super) fn allocate(world: &mut World, call: &Syscall) -> Option<Outcome> {
     let hole = Change::PunchHole(range.clone());
     let keeps_size = mode & libc::FALLOC_FL_KEEP_SIZE != 0;
     let allocation = if keeps_size {
-        Change::Reserve(range.clone())
+        Change::Reserve
     } else {
-        Change::Allocate(range.clone())
+        Change::Allocate
     };
     let (verb, changes, space) = match mode & !libc::FALLOC_FL_KEEP_SIZE {
-        0 => ("allocate", vec![allocation], Some(&range)),
+        0 => return target.allocate(world, call, allocation, range),
         libc::FALLOC_FL_PUNCH_HOLE if keeps_size => ("punch", vec![hole], None),
-        libc::FALLOC_FL_ZERO_RANGE => ("zero", vec![hole, allocation], Some(&range)),
+        libc::FALLOC_FL_ZERO_RANGE => ("zero", vec![hole, allocation(range.clone())], Some(&range)),
         // All later blocks move at once. The model learns the new length afterwards.
         libc::FALLOC_FL_COLLAPSE_RANGE | libc::FALLOC_FL_INSERT_RANGE => {
             ("shift", vec![Change::SetLen(offset)], None)
