@@ -76,7 +76,8 @@ fn log_shows_a_failure_that_is_too_large_to_keep() {
     // has the same effect.
     let (grade, run) = if support::is_nightly() {
         (
-            "splitbrain grade gossip-glomers --all big-class --item 6a --out out",
+            "splitbrain grade gossip-glomers --all big-class --item 6a --out out \
+             --program forgets.py",
             "forgets.py/6a",
         )
     } else {

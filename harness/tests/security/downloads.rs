@@ -77,8 +77,8 @@ fn assert_refused(class: &Class, student: &str, address: &str) {
     assert!(grade.contains("--allow-url-dependencies"), "{grade}");
 }
 
-in_every_setup!(npm_needs_consent_for_a_url_even_behind_a_package_of_the_registry, tools: &["npm", "tar"]);
-fn npm_needs_consent_for_a_url_even_behind_a_package_of_the_registry(course: &Course) {
+in_every_setup!(npm_needs_consent_for_a_url_even_behind_a_package, tools: &["npm", "tar"]);
+fn npm_needs_consent_for_a_url_even_behind_a_package(course: &Course) {
     let archive = pack(course);
     let private = Server::start(|_| vec![("/notes.tgz", archive.clone())]);
     let address = format!("{}/notes.tgz", private.url);

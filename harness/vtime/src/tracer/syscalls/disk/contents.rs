@@ -157,8 +157,8 @@ impl Target {
         None
     }
 
-    /// Records the allocation of `range`. As on ext4, a call that runs out of space keeps the blocks
-    /// and the length that it has reached.
+    /// Records the allocation of `range`. As on ext4, a call that runs out of space keeps the
+    /// blocks and the length that it has reached.
     fn allocate(
         &self,
         world: &mut World,
