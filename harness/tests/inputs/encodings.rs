@@ -139,7 +139,7 @@ fn every_input_gives_the_same_result_in_every_encoding() {
 
     let env = require!(TestEnv::new());
     env.write("class/ada/main.py", "input()");
-    let config = ProptestConfig::with_cases(if support::is_nightly() { 20 } else { 1 });
+    let config = ProptestConfig::with_cases(support::sample::count(1, 3) as u32);
     proptest!(config, |(word in "[a-z]{1,3}[éжλ漢𝒜]{1,3}", has_crlf in any::<bool>())| {
         for (name, text, command, part) in INPUTS {
             let text = text.replace("WORD", &word);

@@ -150,7 +150,7 @@ fn every_command_works_with_every_transport() {
     );
     env.write(
         "campaign.toml",
-        "campaign = { name = 'c', seeds = 2, vary = true }\nrun = [{ workload = 's.toml' }]",
+        "campaign = { name = 'c', seeds = 4, vary = true }\nrun = [{ workload = 's.toml' }]",
     );
 
     let setups = product(&[Fault::Power, Fault::Partition], &TRANSPORTS);

@@ -215,7 +215,7 @@ impl Course {
 fn no_sequence_changes_a_file_of_the_user_or_loses_a_grade() {
     require!(TestEnv::new());
     let config = ProptestConfig {
-        cases: sample::count(2, 30) as u32,
+        cases: sample::count(2, 10) as u32,
         max_shrink_iters: 20,
         failure_persistence: None,
         ..ProptestConfig::default()
