@@ -104,7 +104,7 @@ impl Diagnostics {
     }
 
     /// Records that a test of `node` has started or ended.
-    pub(crate) fn set_test_running(&mut self, node: usize, name: &str, is_running: bool) {
+    pub fn set_test_running(&mut self, node: usize, name: &str, is_running: bool) {
         let test = (node, name.to_owned());
         if !is_running {
             self.running_tests.remove(&test);
