@@ -95,15 +95,18 @@ source code is in `harness/tests/fixtures/languages`.
 
 ## Method
 
-Each program is run repeatedly with the same seed, on three nodes, for 10 seconds of virtual time
-with partitions, message loss, kills and pauses. During half of the runs, busy processes overload
-the machine's CPUs. `make nightly JOB=determinism SCALE=15 UPDATE_DOCS=1` takes these measurements,
-with the release build of Splitbrain:
+Each program is run repeatedly with the same seed, on three nodes. A run has 10 seconds of virtual
+time with partitions, message loss, kills and pauses, and then 10 seconds of recovery. During half
+of the runs, busy processes overload the machine's CPUs.
+
+`make nightly JOB=determinism SCALE=15 UPDATE_DOCS=1` takes these measurements, using the release
+build of Splitbrain:
 
 - **Journals**: the number of distinct journals. A value above 1 means that the runs diverged.
+- **Determinism**: the [level](virtual-time.md#determinism) that the last run reported.
 - **Fault run**: the median wall-clock time of one such run, without the background load.
-- **Idle minute**: the median wall-clock time for 60 seconds of virtual time without faults.
-  The three nodes do nothing but gossip every 100 ms.
+- **Idle minute**: the median wall-clock time for 60 seconds of virtual time without faults,
+  plus the 10 seconds of recovery. The three nodes do little but gossip every 100 ms.
 
 The fault run of `go/goroutines` is slow because it calls `runtime.GC`, which waits in
 [a loop that only reads the clock](virtual-time.md#busy-waiting-and-endless-loops).
