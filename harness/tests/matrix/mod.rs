@@ -1,8 +1,8 @@
 //! Tests that features combine: whatever a user asks for either happens or is refused.
 //!
 //! The cells of each matrix come from the command-line definitions, the schemas and the list of
-//! faults, so a new flag, option or fault cannot be left out. The gate runs a fixed sample of the
-//! cells, and the nightly job a larger one that changes every day.
+//! faults, so a new flag, option or fault cannot be left out. The gate runs a sample of the cells
+//! that changes with every commit, and the nightly job a larger one that changes every day.
 
 mod flags;
 mod keys;

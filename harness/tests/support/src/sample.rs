@@ -1,8 +1,10 @@
 //! Decides how many cases a test runs, and which.
 //!
-//! The gate runs the same cases for every commit. `.ci/nightly` asks for more with a scale in
+//! `.ci/test` sets `SAMPLE` to the hash of the committed tree, which selects the cases of each
+//! sample. `SAMPLE=all` selects them all. `.ci/nightly` asks for more cases with a scale in
 //! `SPLITBRAIN_NIGHTLY`, and for others with a seed in `PROPTEST_RNG_SEED`.
 
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::Range;
 
 /// At scale 1, a nightly sample is this many times as large as the gate's.
@@ -34,8 +36,8 @@ pub fn seeds(in_gate: u64, at_night: u64) -> Range<u64> {
     first..first + count
 }
 
-/// Returns one in `stride` of the `cases`. A nightly job gets more of them, and successive nights
-/// cover them all. The sample is empty only if there are no cases.
+/// Returns one in `stride` of the `cases`. A nightly job gets more of them. Successive commits or
+/// nights cover them all. The sample is empty only if there are no cases.
 pub fn select<T>(cases: impl IntoIterator<Item = T>, stride: usize) -> Vec<T> {
     let factor = count(1, NIGHTLY_SAMPLE_FACTOR) as usize;
     every_nth(Vec::from_iter(cases), stride.div_ceil(factor))
@@ -52,15 +54,38 @@ pub fn at_most<T>(limit: u64, cases: impl IntoIterator<Item = T>) -> Vec<T> {
 /// Returns as many of the `choices` as the nightly scale, or one in the gate. Successive values of
 /// `turn` start with successive choices.
 pub fn rotate<T>(choices: &[T], turn: usize) -> impl Iterator<Item = &T> {
-    let start = (turn + seed() as usize) % choices.len();
+    let start = (turn + offset(choices.len(), choices.len())) % choices.len();
     let (earlier, later) = choices.split_at(start);
-    later.iter().chain(earlier).take(count(1, 1) as usize)
+    let limit = if takes_all() { u64::MAX } else { count(1, 1) };
+    later.iter().chain(earlier).take(limit as usize)
 }
 
 fn every_nth<T>(cases: Vec<T>, stride: usize) -> Vec<T> {
+    if takes_all() {
+        return cases;
+    }
     let stride = stride.min(cases.len()).max(1);
-    let offset = seed() as usize % stride;
-    cases.into_iter().skip(offset).step_by(stride).collect()
+    let first = offset(cases.len(), stride);
+    cases.into_iter().skip(first).step_by(stride).collect()
+}
+
+/// Returns the position, below `stride`, of the first of `case_count` cases to run.
+fn offset(case_count: usize, stride: usize) -> usize {
+    if is_nightly() {
+        return seed() as usize % stride;
+    }
+    // With one offset for all, a sample inside another would never reach most of its cases.
+    let mut hasher = DefaultHasher::new();
+    (sample_name(), case_count).hash(&mut hasher);
+    hasher.finish() as usize % stride
+}
+
+fn takes_all() -> bool {
+    sample_name() == "all"
+}
+
+fn sample_name() -> String {
+    std::env::var("SAMPLE").unwrap_or_default()
 }
 
 fn nightly_scale() -> Option<u64> {
