@@ -6,7 +6,7 @@ use engine::plan::{Plan, PlanError, Trust};
 use results::Exit;
 use results::outcome::{CLASS_FILE, GRADE_FILE};
 use results::run_dir::{
-    ENVIRONMENT_FILE, NODES_DIR, PLAN_FILE, PROGRAMS_DIR, RunDirError, read_schema, read_text,
+    ENVIRONMENT_FILE, NODES_DIR, PLAN_FILE, PROGRAMS_DIR, ResultKind, RunDirError, read_schema, read_text,
 };
 use serde::Deserialize;
 use workloads::event::RUN_FORMAT;
@@ -188,9 +188,17 @@ fn may_be_plan(path: &Path) -> bool {
         return false;
     }
     let Ok(Some(schema)) = read_schema(path) else {
-        return true;
+        return !is_part_of_result(path);
     };
     schema.starts_with("splitbrain/run/") || !schema.starts_with("splitbrain/")
+}
+
+/// Returns whether the result that contains `file` has written it. Not every such file has a
+/// `schema`.
+fn is_part_of_result(file: &Path) -> bool {
+    let name = file.file_name().unwrap_or_default();
+    let kind = ResultKind::find(&file.with_file_name("."));
+    name != PLAN_FILE && kind.is_ok_and(|kind| kind.is_some_and(|kind| kind.uses_name(name)))
 }
 
 /// Returns whether `dir` is a part of a grade that the graded program has filled, or is hidden

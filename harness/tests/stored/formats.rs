@@ -11,7 +11,9 @@ use crate::reports::html::Server;
 const VERSION_1: &str = "fc4696cf";
 /// An earlier commit, whose campaigns are migrated.
 const BEFORE_VERSION_1: &str = "0dda7570";
-const COMMITS: [&str; 2] = [BEFORE_VERSION_1, VERSION_1];
+/// A later commit, which has added fields to version 1. It has also stored a class with a roster.
+pub(super) const WITH_ROSTERS: &str = "6c43ec91";
+const COMMITS: [&str; 3] = [BEFORE_VERSION_1, VERSION_1, WITH_ROSTERS];
 
 const RUNS: [&str; 4] = ["run", "scenario", "command", "shrunk"];
 const BATCHES: [&str; 3] = ["grade", "class", "campaign"];
@@ -19,7 +21,7 @@ const BATCHES: [&str; 3] = ["grade", "class", "campaign"];
 /// Lets the commands run as the user who has stored the results.
 const AS_OWNER: &str = "XDG_STATE_HOME=$PWD/state";
 
-fn unpack(env: &TestEnv, commit: &str) {
+pub(super) fn unpack(env: &TestEnv, commit: &str) {
     env.assert_succeeds(&format!(
         "tar --no-same-owner -xzf $FIXTURES/stored/{commit}.tar.gz"
     ));
@@ -70,7 +72,8 @@ fn report_shows_the_stored_facts() {
             _ => &[],
         };
 
-        for kind in RUNS.iter().chain(&BATCHES) {
+        let course = (commit == WITH_ROSTERS).then_some(&"course");
+        for kind in RUNS.iter().chain(&BATCHES).chain(course) {
             let then = parse(&read_fact(&env, &format!("{kind}.report.json")));
             let ignored = if *kind == "campaign" {
                 migrated_fields
@@ -203,6 +206,18 @@ fn stored_plans_run_as_those_of_their_owner() {
 }
 
 #[test]
+fn failures_of_a_stored_campaign_replay() {
+    for commit in COMMITS {
+        let env = require!(TestEnv::new());
+        unpack(&env, commit);
+
+        let replay = format!("{AS_OWNER} splitbrain replay stored/campaign");
+
+        env.assert_prints(&replay, 1, "FAIL stored/campaign/runs/...Lost updates");
+    }
+}
+
+#[test]
 fn graded_plan_stays_graded() {
     let env = require!(TestEnv::new());
     unpack(&env, BEFORE_VERSION_1);
@@ -240,20 +255,23 @@ fn assert_only_grew(now: &Value, then: &Value, place: &str) {
 
 #[test]
 fn schemas_only_grow() {
-    let env = require!(TestEnv::with_any_clock());
-    unpack(&env, VERSION_1);
-
-    for name in [
+    let names = [
         "verdict",
         "grade",
         "class",
         "environment",
         "campaign-result",
-    ] {
-        let then = parse(&read_fact(&env, &format!("schemas/{name}.json")));
-        let now = parse(&env.stdout(&format!("splitbrain generate schema {name}")));
+    ];
+    for commit in [VERSION_1, WITH_ROSTERS] {
+        let env = require!(TestEnv::with_any_clock());
+        unpack(&env, commit);
 
-        assert_only_grew(&now, &then, name);
+        for name in names {
+            let then = parse(&read_fact(&env, &format!("schemas/{name}.json")));
+            let now = parse(&env.stdout(&format!("splitbrain generate schema {name}")));
+
+            assert_only_grew(&now, &then, &format!("{commit} {name}"));
+        }
     }
 }
 
