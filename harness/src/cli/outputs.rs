@@ -146,15 +146,26 @@ impl<'a> CommandPaths<'a> {
         if let Some(other) = earlier_paths.find(|other| other.real == export.real) {
             return Err(export.refuse(&format!("--{} writes this file too", other.arg)));
         }
-        if self.is_part_of_result(format, &export.real)? {
+        if format == Export::Html && self.is_own_page(&export.real) {
+            return Ok(());
+        }
+        if self.is_part_of_result(&export.real)? {
             return Err(export.refuse("a result needs this name for a file of its own"));
         }
         Ok(format.check(&export.given)?)
     }
 
-    /// Returns whether `file` is, or will be, one of the files of a result. A page may take the
-    /// place of the command's own page, which is the same.
-    fn is_part_of_result(&self, format: Export, file: &Path) -> Result<bool, FatalError> {
+    /// Returns whether `file` is the page of the command's own result. A copy may take its place,
+    /// because it is the same.
+    fn is_own_page(&self, file: &Path) -> bool {
+        let inputs = self.inputs.iter();
+        let results = inputs.filter(|input| RESULT_ARGS.contains(&input.arg));
+        let mut dirs = results.chain(&self.out);
+        dirs.any(|dir| dir.real.join(REPORT_FILE) == file)
+    }
+
+    /// Returns whether `file` is, or will be, one of the files of a result.
+    fn is_part_of_result(&self, file: &Path) -> Result<bool, FatalError> {
         use ResultKind::{Campaign, Class, Grade, Run};
 
         let Some((dir, name)) = file.parent().zip(file.file_name()) else {
@@ -166,10 +177,6 @@ impl<'a> CommandPaths<'a> {
         }
 
         let is_out = self.out.as_ref().is_some_and(|out| out.real == dir);
-        let is_own = is_out || self.inputs.iter().any(|input| input.real == dir);
-        if is_own && format == Export::Html && name == REPORT_FILE {
-            return Ok(false);
-        }
         Ok(is_out || ResultKind::find(dir)?.is_some())
     }
 }

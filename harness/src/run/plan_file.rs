@@ -6,7 +6,8 @@ use engine::plan::{Plan, PlanError, Trust};
 use results::Exit;
 use results::outcome::{CLASS_FILE, GRADE_FILE};
 use results::run_dir::{
-    ENVIRONMENT_FILE, NODES_DIR, PLAN_FILE, PROGRAMS_DIR, ResultKind, RunDirError, read_schema, read_text,
+    ENVIRONMENT_FILE, NODES_DIR, PLAN_FILE, PROGRAMS_DIR, ResultKind, RunDirError, read_schema,
+    read_text,
 };
 use serde::Deserialize;
 use workloads::event::RUN_FORMAT;

@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-use results::RunDir;
-use results::run_dir::{DirLock, ResultKind, RunDirError};
+use results::run_dir::{DirLock, PLAN_FILE, ResultKind, RunDirError, read_json};
+use results::writing::keep_previous;
+use results::{Exit, RunDir};
+use serde_json::Value;
 use workloads::random::Seed;
 
 pub(crate) use crate::program::files::DEFAULT_STORE_DIR;
@@ -38,31 +40,49 @@ pub(crate) fn claim_dir(dir: &Path, kind: ResultKind) -> Result<DirLock, RunDirE
     results::writing::claim_dir(dir, kind, &is_recorded_output)
 }
 
-/// Checks that `out` may get `count` runs. Several go into its subdirectories `1` to `count`, and
-/// need the lock that this returns. A single run locks its own directory.
+/// Checks that `out` may get a run of each of the `workloads`. Several go into its subdirectories
+/// `1` to `N`, and need the lock that this returns. A single run locks its own directory.
+///
+/// An earlier run of another workload stays available, and `report` is told where.
 pub(crate) fn claim_run_dirs(
     out: Option<&Path>,
-    count: usize,
+    workloads: &[&str],
+    report: &dyn Fn(&str),
 ) -> Result<Option<DirLock>, RunDirError> {
     let Some(out) = out else {
         return Ok(None);
     };
-    let check = |dir: &Path| -> Result<(), RunDirError> {
-        if dir.exists() {
-            claim_dir(dir, ResultKind::Run)?;
-        }
-        Ok(())
-    };
-    if count == 1 {
-        check(out)?;
-        return Ok(None);
+    let mut dirs = vec![out.to_owned()];
+    let mut lock = None;
+    if workloads.len() > 1 {
+        dirs = Vec::from_iter((1..=workloads.len()).map(|number| out.join(number.to_string())));
+        lock = Some(DirLock::acquire(out)?);
     }
 
-    let lock = DirLock::acquire(out)?;
-    for number in 1..=count {
-        check(&out.join(number.to_string()))?;
+    let mut earlier_runs = Vec::from_iter(dirs.iter().zip(workloads));
+    earlier_runs.retain(|(dir, _)| dir.exists());
+    for (dir, _) in &earlier_runs {
+        claim_dir(dir, ResultKind::Run)?;
     }
-    Ok(Some(lock))
+    for (dir, workload) in earlier_runs {
+        if let Some(earlier) = read_workload(dir)?.filter(|earlier| earlier != workload) {
+            let previous = keep_previous(dir)?;
+            report(&format!(
+                "The earlier run is of the workload {earlier:?}. It stays in {}.",
+                previous.display()
+            ));
+        }
+    }
+    Ok(lock)
+}
+
+/// Returns the workload of the run in `dir`, unless its plan is missing or damaged.
+fn read_workload(dir: &Path) -> Result<Option<String>, RunDirError> {
+    match read_json::<Value>(&dir.join(PLAN_FILE)) {
+        Ok(plan) => Ok(plan["options"]["workload"].as_str().map(str::to_owned)),
+        Err(error) if error.exit_code() == Exit::Io => Err(error),
+        Err(_) => Ok(None),
+    }
 }
 
 /// Keeps `prune` away from the stored result that contains `path` until this process exits. That

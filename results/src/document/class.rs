@@ -34,7 +34,7 @@ pub struct ClassDocument {
     pub other_shards: Vec<String>,
     /// The submissions, sorted by their labels. With a roster, also the students who have none.
     pub submissions: Vec<Submission>,
-    /// The hashes of the gradebooks that were written for this class, and may be replaced.
+    /// The hashes of the gradebooks that an earlier version has written for this class.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub gradebooks: Vec<String>,
     /// The entries of the submissions directory that belong to no submission, such as hidden files.

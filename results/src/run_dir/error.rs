@@ -25,10 +25,10 @@ pub enum RunDirError {
         /// One of its entries.
         example: PathBuf,
     },
-    /// An export would replace a file that is not an earlier one.
+    /// An export would replace a file that is not an earlier one, or that has been edited.
     #[error(
-        "refusing to overwrite {}: it is not {format} that Splitbrain has written. Choose another \
-         file, or delete this one",
+        "refusing to overwrite {}: it is not {format} that Splitbrain has written here, or it has \
+         been edited since. Choose another file, or move or delete this one",
         path.display()
     )]
     ForeignFile {

@@ -49,7 +49,7 @@ pub use files::{
     MAX_LOG_FILE_BYTES, is_temporary, open_regular_file, read_json, read_text, resolve_subdir,
     write_atomically, write_json,
 };
-pub(crate) use files::{is_present, read_head, read_line, readable_entries};
+pub(crate) use files::{is_present, read_line, readable_entries};
 pub use format::read_schema;
 pub(crate) use format::{check_format, read_document};
 pub use history::HistoryReader;

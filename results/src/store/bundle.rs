@@ -37,15 +37,6 @@ pub fn is_bundle(file: &Path) -> bool {
     read.is_ok() && magic == ZSTD_MAGIC && !file.ends_with(JOURNAL_FILE)
 }
 
-/// Returns whether `file` is an archive that starts like those of [`pack`].
-pub(crate) fn has_run(file: File) -> io::Result<bool> {
-    let mut archive = tar::Archive::new(zstd::Decoder::new(file)?);
-    match archive.entries()?.raw(true).next() {
-        Some(entry) => Ok(is_bundle_entry(&entry?.path()?)),
-        None => Ok(false),
-    }
-}
-
 /// Packs the run directory `run` into a bundle.
 ///
 /// # Errors

@@ -11,7 +11,6 @@ mod search;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use bundle::has_run;
 pub use bundle::{is_bundle, pack, unpack};
 pub use index::{INDEX_CACHE, Index, IndexedNames, RunFilter, RunPage, SortKey, list_runs};
 pub use retention::{RetentionPolicy, StoreEntry, find_group, list_entries};

@@ -1,19 +1,16 @@
 //! Writes the single files that flags such as `--junit` name.
-//!
-//! An earlier export is recognized by its contents, so that it can also be replaced in a restored
-//! workspace or on another machine.
 
 use std::fs::{self, File};
-use std::io::{self, ErrorKind, Read, Seek, Write};
+use std::io::{self, ErrorKind, Seek, Write};
 use std::path::{Path, PathBuf};
 
 use tempfile::NamedTempFile;
 
-use crate::run_dir::{RunDirError, read_head, world_readable_permissions};
-use crate::store::has_run;
+use super::ledger::Ledger;
+use crate::run_dir::{RunDirError, world_readable_permissions};
 
 /// The format of an export, which is parsed from the name of its flag.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::AsRefStr, strum::EnumString)]
 #[strum(serialize_all = "lowercase")]
 pub enum Export {
     /// A run in one file.
@@ -24,9 +21,9 @@ pub enum Export {
     Dot,
     /// The log of events, which is appended to.
     Events,
-    /// An archive of the pages for students.
+    /// The pages for students.
     Feedback,
-    /// A roster with points. Only its class can tell whether it may be replaced.
+    /// A roster with points.
     Gradebook,
     /// Gradescope's `results.json`.
     Gradescope,
@@ -43,22 +40,16 @@ pub enum Export {
 }
 
 impl Export {
-    /// The comment at the end of the zip file of [`Self::Feedback`].
-    pub const FEEDBACK_COMMENT: &'static str = "Feedback from Splitbrain";
-
-    /// Fails if `path` is a file with anything but an earlier export in this format.
+    /// Fails if `path` is a file with anything but an unedited export in this format.
     pub fn check(self, path: &Path) -> Result<(), RunDirError> {
-        let may_replace = || -> io::Result<bool> {
-            Ok(!has_contents(path)? || self.is_format_of(File::open(path)?)?)
-        };
-
-        if may_replace().map_err(RunDirError::create(path))? {
+        if !has_contents(path)? {
             return Ok(());
         }
-        Err(RunDirError::ForeignFile {
-            path: path.to_owned(),
-            format: self.describe(),
-        })
+        let target = Target::locate(path)?;
+        if Ledger(&target.dir).owns(&target.name, self)? {
+            return Ok(());
+        }
+        Err(self.refusal(path))
     }
 
     /// Starts a file that will replace `path`, or the target of a link there.
@@ -67,69 +58,52 @@ impl Export {
     ///
     /// Fails like [`Self::check`], or if the file cannot be created.
     pub fn create(self, path: &Path) -> Result<ExportFile, RunDirError> {
-        self.check(path)?;
-        ExportFile::create(path).map_err(RunDirError::create(path))
+        if is_stream(path)? {
+            return ExportFile::open_directly(self, path);
+        }
+        let export = ExportFile::start_draft(self, path, Target::locate(path)?);
+        match export {
+            // No receipt can be written there either, so only the first check of a command counts.
+            Err(RunDirError::Create { source, .. }) if is_read_only(&source) => {
+                ExportFile::open_directly(self, path)
+            }
+            _ => self.check(path).and(export),
+        }
+    }
+
+    /// Like [`Self::create`], for a file below `dir` that has been checked.
+    pub(super) fn create_below(self, dir: &Path, name: &Path) -> Result<ExportFile, RunDirError> {
+        let target = Target {
+            dir: dir.to_owned(),
+            name: name.to_owned(),
+        };
+        ExportFile::start_draft(self, &dir.join(name), target)
     }
 
     /// Replaces `path` with `bytes`, like [`Self::create`].
     pub fn write(self, path: &Path, bytes: &[u8]) -> Result<(), RunDirError> {
-        let export = self.create(path)?;
-        let mut file = export.file();
-        file.write_all(bytes).map_err(RunDirError::create(path))?;
-        export.commit()
+        self.create(path)?.write_all(bytes)
     }
 
-    fn is_format_of(self, file: File) -> io::Result<bool> {
-        let head = || read_head(&file);
-        let first_line = || head().map(|text| text.lines().next().unwrap_or_default().to_owned());
+    /// Appends `bytes` to the log at `path`, which must have passed [`Self::check`].
+    pub fn append(self, path: &Path, bytes: &[u8]) -> Result<(), RunDirError> {
+        let file = File::options().create(true).append(true).open(path);
+        let mut file = file.map_err(RunDirError::create(path))?;
+        if !is_stream(path)? && !has_contents(path)? {
+            let target = Target::locate(path)?;
+            match Ledger(&target.dir).add(&target.name, self, &[]) {
+                Err(RunDirError::Create { source, .. }) if is_read_only(&source) => {}
+                result => result?,
+            }
+        }
+        file.write_all(bytes).map_err(RunDirError::create(path))
+    }
 
-        Ok(match self {
-            Self::Bundle => has_run(file).unwrap_or(false),
-            Self::Csv => {
-                let header = first_line()?;
-                let columns = header.split_once(',').map_or("", |(_, columns)| columns);
-                columns.starts_with("points,max_points,verdict,") && columns.ends_with(",note")
-            }
-            Self::Dot => {
-                let graph = head()?;
-                graph == "digraph {\n}\n" || graph.starts_with("digraph {\n    0 [ label = ")
-            }
-            Self::Events => first_line()?.contains(r#""event":""#),
-            Self::Feedback => {
-                let mut bytes = Vec::new();
-                let comment = Self::FEEDBACK_COMMENT;
-                let start = file.metadata()?.len().saturating_sub(comment.len() as u64);
-                (&file).seek(io::SeekFrom::Start(start))?;
-                (&file).read_to_end(&mut bytes)?;
-                bytes == comment.as_bytes()
-            }
-            Self::Gradebook => true,
-            // Many autograders first write a result of their own, in case the grader dies.
-            Self::Gradescope => {
-                let text = head()?;
-                let keys = [r#""output""#, r#""score""#, r#""tests""#];
-                text.trim_start().starts_with('{') && keys.iter().any(|key| text.contains(key))
-            }
-            Self::Html => {
-                head()?.contains(r#"form-action 'self'"><link rel="icon" href="data:,">"#)
-            }
-            Self::Junit => head()?.contains(r#"<testsuites name="splitbrain""#),
-            Self::Markdown => {
-                let title = first_line()?;
-                let endings = [": PASS", ": FAIL", ": UNKNOWN"];
-                title.starts_with("## ") && endings.iter().any(|ending| title.ends_with(ending))
-            }
-            Self::Order => {
-                let line = first_line()?;
-                line.starts_with(r#"{"key":"#) && line.contains(r#","lines":["#)
-            }
-            // The header of a section without options, in which other programs name themselves.
-            Self::Pcap => {
-                let mut header = Vec::new();
-                file.take(8).read_to_end(&mut header)?;
-                header == b"\n\r\r\n\x1c\0\0\0"
-            }
-        })
+    pub(super) fn refusal(self, path: &Path) -> RunDirError {
+        RunDirError::ForeignFile {
+            path: path.to_owned(),
+            format: self.describe(),
+        }
     }
 
     fn describe(self) -> &'static str {
@@ -138,7 +112,7 @@ impl Export {
             Self::Csv => "a CSV table",
             Self::Dot => "a graph",
             Self::Events => "an event log",
-            Self::Feedback => "an archive of feedback",
+            Self::Feedback => "feedback",
             Self::Gradebook => "a gradebook",
             Self::Gradescope => "a Gradescope result",
             Self::Html => "an HTML report",
@@ -151,33 +125,68 @@ impl Export {
 }
 
 /// Returns the metadata of the file that `path` leads to, if there is one.
-fn find(path: &Path) -> io::Result<Option<fs::Metadata>> {
+fn find(path: &Path) -> Result<Option<fs::Metadata>, RunDirError> {
     match path.metadata() {
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
             Ok(None)
         }
-        result => result.map(Some),
+        result => result.map(Some).map_err(RunDirError::create(path)),
     }
 }
 
 /// Returns whether writing to `path` would replace anything.
+pub(super) fn has_contents(path: &Path) -> Result<bool, RunDirError> {
+    let has_bytes = find(path)?.is_some_and(|metadata| metadata.is_file() && metadata.len() > 0);
+    Ok(has_bytes && !is_descriptor(path))
+}
+
+/// Returns whether `path` takes bytes, but has no contents to replace, like a pipe, `/dev/null` or
+/// `/dev/stdout`.
 ///
 /// # Errors
 ///
 /// Fails if its metadata cannot be read.
-pub fn has_contents(path: &Path) -> io::Result<bool> {
-    Ok(find(path)?.is_some_and(|metadata| !is_stream(path, &metadata) && metadata.len() > 0))
+pub fn is_stream(path: &Path) -> Result<bool, RunDirError> {
+    let metadata = find(path)?.filter(|metadata| !metadata.is_dir());
+    Ok(metadata.is_some_and(|metadata| !metadata.is_file() || is_descriptor(path)))
 }
 
-/// Returns whether `path` has no contents to replace, like a pipe or `/dev/stdout`.
-fn is_stream(path: &Path, metadata: &fs::Metadata) -> bool {
+fn is_descriptor(path: &Path) -> bool {
     let descriptors = ["/dev/fd", "/dev/stderr", "/dev/stdout", "/proc"];
-    !metadata.is_file() || descriptors.iter().any(|name| path.starts_with(name))
+    descriptors.iter().any(|name| path.starts_with(name))
+}
+
+/// The place of an export: the directory with its receipt, and its path from there.
+#[derive(Debug)]
+struct Target {
+    dir: PathBuf,
+    name: PathBuf,
+}
+
+impl Target {
+    /// Returns the place that `path` leads to.
+    fn locate(path: &Path) -> Result<Self, RunDirError> {
+        let file = match (find(path)?, path.read_link()) {
+            (Some(_), _) => path.canonicalize().map_err(RunDirError::create(path))?,
+            // The target of a link need not exist yet.
+            (None, Ok(target)) => path.with_file_name(target),
+            (None, Err(_)) => path.to_owned(),
+        };
+        Ok(Self {
+            dir: file.with_file_name("."),
+            name: file.file_name().unwrap_or_default().into(),
+        })
+    }
+
+    fn path(&self) -> PathBuf {
+        self.dir.join(&self.name)
+    }
 }
 
 /// An export in progress. If it is dropped, the old file stays as it is.
 #[derive(Debug)]
 pub struct ExportFile {
+    format: Export,
     path: PathBuf,
     destination: Destination,
 }
@@ -186,49 +195,41 @@ pub struct ExportFile {
 enum Destination {
     /// A pipe, a device, or a file in a directory that cannot be written.
     Direct(File),
-    /// A file next to the path that it will replace.
-    Draft(NamedTempFile, PathBuf),
+    /// A file next to the one that it will replace.
+    Draft(NamedTempFile, Target),
 }
 
 impl ExportFile {
-    fn create(path: &Path) -> io::Result<Self> {
-        let destination = match find(path)? {
-            Some(metadata) if is_stream(path, &metadata) => {
-                Destination::Direct(File::create(path)?)
-            }
-            Some(metadata) => {
-                Self::start_draft(path.canonicalize()?, Some(metadata.permissions()))?
-            }
-            // The target of a link need not exist yet.
-            None => match path.read_link() {
-                Ok(target) => Self::start_draft(path.with_file_name(target), None)?,
-                Err(_) => Self::start_draft(path.to_owned(), None)?,
-            },
-        };
+    fn open_directly(format: Export, path: &Path) -> Result<Self, RunDirError> {
+        let file = File::create(path).map_err(RunDirError::create(path))?;
         Ok(Self {
+            format,
             path: path.to_owned(),
-            destination,
+            destination: Destination::Direct(file),
         })
     }
 
-    /// Creates the draft for `target`. It gets the `permissions` of the file that it replaces.
-    fn start_draft(
-        target: PathBuf,
-        permissions: Option<fs::Permissions>,
-    ) -> io::Result<Destination> {
-        let draft = tempfile::Builder::new()
-            .permissions(world_readable_permissions())
-            .tempfile_in(target.with_file_name("."));
-        match draft {
-            Ok(draft) => {
-                if let Some(permissions) = permissions {
-                    draft.as_file().set_permissions(permissions)?;
-                }
-                Ok(Destination::Draft(draft, target))
+    /// Creates the draft for `target`. It gets the permissions of the file that it replaces.
+    fn start_draft(format: Export, path: &Path, target: Target) -> Result<Self, RunDirError> {
+        let old = find(path)?;
+        let start = || -> io::Result<NamedTempFile> {
+            if old.as_ref().is_some_and(fs::Metadata::is_dir) {
+                return Err(ErrorKind::IsADirectory.into());
             }
-            Err(error) if is_read_only(&error) => File::create(target).map(Destination::Direct),
-            Err(error) => Err(error),
-        }
+            let draft = tempfile::Builder::new()
+                .permissions(world_readable_permissions())
+                .tempfile_in(target.path().with_file_name("."))?;
+            if let Some(old) = &old {
+                draft.as_file().set_permissions(old.permissions())?;
+            }
+            Ok(draft)
+        };
+        let draft = start().map_err(RunDirError::create(path))?;
+        Ok(Self {
+            format,
+            path: path.to_owned(),
+            destination: Destination::Draft(draft, target),
+        })
     }
 
     /// Returns the file to write to.
@@ -240,16 +241,30 @@ impl ExportFile {
         }
     }
 
+    /// Replaces the old file with `bytes`.
+    pub(super) fn write_all(self, bytes: &[u8]) -> Result<(), RunDirError> {
+        let written = self.file().write_all(bytes);
+        written.map_err(RunDirError::create(&self.path))?;
+        self.commit()
+    }
+
     /// Replaces the old file.
     pub fn commit(self) -> Result<(), RunDirError> {
         let Destination::Draft(draft, target) = self.destination else {
             return Ok(());
         };
-        let result = match draft.persist(&target) {
+        let file = target.path();
+        let mut versions = vec![draft.path()];
+        if has_contents(&file)? {
+            versions.push(&file);
+        }
+        Ledger(&target.dir).add(&target.name, self.format, &versions)?;
+
+        let result = match draft.persist(&file) {
             Ok(_) => Ok(()),
             // A container has mounted the file itself.
             Err(mut refusal) if refusal.error.kind() == ErrorKind::ResourceBusy => {
-                copy_contents(refusal.file.as_file_mut(), &target)
+                copy_contents(refusal.file.as_file_mut(), &file)
             }
             Err(refusal) => Err(refusal.error),
         };

@@ -7,11 +7,14 @@
 //! - [`OwnFiles`] decides which files in it may be replaced or deleted.
 //! - [`Regrade`] replaces the files of a grade as a whole.
 //! - [`keep_previous`] keeps a result available that is about to be replaced.
-//! - [`Export`] replaces a single file.
+//! - [`Export`] replaces a single file, and [`ExportDir`] those of a class. `ledger` decides
+//!   whether they may.
 //! - [`Inputs`] records what a result was made from.
 
 mod export;
+mod export_dir;
 mod inputs;
+mod ledger;
 mod regrade;
 
 use std::io;
@@ -19,8 +22,10 @@ use std::path::{Path, PathBuf};
 
 use crate::run_dir::names::PREVIOUS_DIR;
 use crate::run_dir::{DirLock, OwnFiles, ResultKind, RunDirError, list, resolve_subdir};
-pub use export::{Export, ExportFile, has_contents};
+pub use export::{Export, ExportFile, is_stream};
+pub use export_dir::ExportDir;
 pub use inputs::Inputs;
+pub use ledger::LEDGER_DIR;
 pub use regrade::Regrade;
 
 /// Creates and locks the directory for a result of this `kind`. It must hold such a result, or

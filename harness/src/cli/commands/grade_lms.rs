@@ -82,25 +82,21 @@ impl LmsArgs {
             return Err(FatalError::ignored_flag("--roster", reason));
         }
         let title = &class.submissions[0].grade.title;
-        let gradebook = self.to_gradebook(table, [title, &class.suite])?;
-        if let Some(gradebook) = &gradebook {
-            gradebook.check(Some(class), &class.suite)?;
-        }
-        Ok(gradebook)
+        self.to_gradebook(table, [title, &class.suite])
     }
 
     /// Saves `class` in `dir`, prints its table, and writes all exports. The table and the reports
     /// appear even if the class cannot be saved.
     pub(super) fn publish(
         &self,
-        (dir, mut class): (PathBuf, ClassDocument),
+        (dir, class): (PathBuf, ClassDocument),
         gradebook: Option<Gradebook>,
         program: &ProgramArgs,
         output: &Output,
         settings: &Settings,
     ) -> Result<Exit, FatalError> {
         let filled = gradebook
-            .map(|gradebook| gradebook.fill(&mut class))
+            .map(|gradebook| gradebook.fill(&class))
             .transpose()?;
         let save_result = write_class_file(&dir, &class);
         let outcome = CommandOutcome {

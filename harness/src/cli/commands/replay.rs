@@ -113,10 +113,11 @@ fn replay_run(
     output: &Output,
     settings: &Settings,
 ) -> Result<Exit, FatalError> {
-    claim_run_dirs(args.out.as_deref(), 1)?;
     let recorded = args
         .program
         .open_run(run, Some(&args.limits), output, settings)?;
+    let workload = &recorded.plan.options.workload;
+    claim_run_dirs(args.out.as_deref(), &[workload], &|note| output.info(note))?;
     let (program, settings) = args.program.resolve(&recorded, "replay", run, settings)?;
     let mut executor = Executor::new(args.limits.to_run_limits(), None, *output, &settings)?;
     let mut replayer = args.replayer(&program, &mut executor);
@@ -220,7 +221,9 @@ fn replay_plans(
     settings: &Settings,
 ) -> Result<Exit, FatalError> {
     let tests = load_tests(args, settings)?;
-    let _lock = claim_run_dirs(args.out.as_deref(), tests.len())?;
+    let plans = tests.iter().map(|test| &test.stored.plan);
+    let workloads = Vec::from_iter(plans.map(|plan| plan.options.workload.as_str()));
+    let _lock = claim_run_dirs(args.out.as_deref(), &workloads, &|note| output.info(note))?;
     let mut executor = Executor::new(args.limits.to_run_limits(), None, *output, settings)?;
 
     let mut verdicts = Vec::new();

@@ -59,13 +59,14 @@ pub(crate) fn run(
     output: &Output,
     settings: &Settings,
 ) -> Result<Exit, FatalError> {
-    claim_run_dirs(args.out.as_deref(), 1)?;
     let run = store::run_or_latest(args.run.as_deref(), "shrink", output)?;
     let recorded = args
         .program
         .open_run(&run, Some(&args.limits), output, settings)?;
     // Refuse a run without a failure before building its program.
     shrink_target(&recorded)?;
+    let workload = &recorded.plan.options.workload;
+    claim_run_dirs(args.out.as_deref(), &[workload], &|note| output.info(note))?;
     let (program, settings) = args.program.resolve(&recorded, "shrink", &run, settings)?;
     let limits = SearchLimits {
         max_runs: args.max_runs,

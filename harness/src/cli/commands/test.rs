@@ -194,7 +194,9 @@ fn run_seeds(
     }
 
     args.run.validate(scenario, &options)?;
-    let _lock = claim_run_dirs(args.program.out.as_deref(), args.seeds as usize)?;
+    let workloads = vec![options.workload.as_str(); args.seeds as usize];
+    let out = args.program.out.as_deref();
+    let _lock = claim_run_dirs(out, &workloads, &|note| output.info(note))?;
     let program = crate::cli::program::prepare(program, &scenario.name, settings)?;
     let first_seed = args.program.seed.unwrap_or_else(random_seed);
 

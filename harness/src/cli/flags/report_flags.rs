@@ -12,7 +12,7 @@ use results::document::MultiRunDocument;
 use results::outcome::{CommandOutcome, ResultDocument};
 use results::render::{self, LinkBase, TestReport};
 use results::run_dir::REPORT_FILE;
-use results::writing::Export;
+use results::writing::{Export, ExportDir, is_stream};
 use serde::Serialize;
 use serde_json::json;
 
@@ -68,6 +68,12 @@ pub(crate) fn hide_score_flag(arg: Arg) -> Arg {
         Some("gradescope") => arg.hide(true),
         _ => arg,
     }
+}
+
+fn append_event(path: &Path, line: &str) -> Result<(), FatalError> {
+    Export::Events.append(path, line.as_bytes())?;
+    record_output(path);
+    Ok(())
 }
 
 fn append_to_file(path: &Path, text: &str) -> Result<(), FatalError> {
@@ -167,7 +173,7 @@ impl ReportFlags {
     /// submissions.
     pub(crate) fn create_event_log(&self) -> Result<(), FatalError> {
         match &self.events {
-            Some(file) if !sandbox::lookup::exists(file) => append_to_file(file, ""),
+            Some(file) if !sandbox::lookup::exists(file) => append_event(file, ""),
             _ => Ok(()),
         }
     }
@@ -180,7 +186,7 @@ impl ReportFlags {
         };
         let mut line = serde_json::to_value(payload)?;
         line["event"] = kind.into();
-        append_to_file(file, &format!("{line}\n"))
+        append_event(file, &format!("{line}\n"))
     }
 
     /// Writes a partial grade to the Gradescope file, so that the points survive if only this
@@ -335,6 +341,11 @@ fn write_html(
     outcome: &CommandOutcome,
     settings: &Settings,
 ) -> Result<(), FatalError> {
+    let own_page = outcome.dir.join(".").canonicalize()?.join(REPORT_FILE);
+    let dir = file.with_file_name(".").canonicalize().unwrap_or_default();
+    if dir.join(file.file_name().unwrap_or_default()) == own_page {
+        return Ok(save_html(outcome, settings)?);
+    }
     let page = report_page(outcome, &link_base(file, &outcome.dir), settings)?;
     write_report(Export::Html, file, page.render())
 }
@@ -350,6 +361,16 @@ fn write_gradescope(path: &Path, outcome: &CommandOutcome) -> Result<(), FatalEr
         _ => unreachable!("the flag is refused for a result without a score"),
     };
 
+    let mut files = Vec::new();
+    for submission in &class.submissions {
+        let name = PathBuf::from(format!("{}.json", submission.dir_name()));
+        files.push((name, render::grade_to_gradescope(&submission.grade)));
+    }
+    if is_stream(path)? {
+        let texts = String::from_iter(files.into_iter().map(|(_, text)| text));
+        return write_report(Export::Gradescope, path, texts);
+    }
+
     std::fs::create_dir_all(path).map_err(|error| {
         let message = format!(
             "cannot create the directory {}, for one Gradescope file per submission: {error}",
@@ -357,14 +378,10 @@ fn write_gradescope(path: &Path, outcome: &CommandOutcome) -> Result<(), FatalEr
         );
         FatalError::new(Exit::CannotCreate, message)
     })?;
-
-    for submission in &class.submissions {
-        let file = path.join(format!("{}.json", submission.dir_name()));
-        write_report(
-            Export::Gradescope,
-            &file,
-            render::grade_to_gradescope(&submission.grade),
-        )?;
+    let names = Vec::from_iter(files.iter().map(|(name, _)| name.as_path()));
+    let dir = ExportDir::begin(Export::Gradescope, path, &names)?;
+    for (name, text) in &files {
+        record_output(&dir.write(name, text.as_bytes())?);
     }
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! Writes the pages to hand back, for `--feedback`.
 
 use std::collections::BTreeSet;
-use std::io::{self, BufWriter, Write};
+use std::io::{self, Cursor, Write};
 use std::path::Path;
 
 use results::Exit;
@@ -9,7 +9,7 @@ use results::document::{ClassDocument, Submission};
 use results::outcome::{CommandOutcome, ResultDocument, resolve_submission_dir};
 use results::render::LinkBase;
 use results::run_dir::{REPORT_FILE, read_text};
-use results::writing::Export;
+use results::writing::{Export, ExportDir, is_stream};
 use zip::ZipWriter;
 use zip::write::SimpleFileOptions;
 
@@ -36,22 +36,21 @@ pub(crate) fn write_feedback(
     };
     let pages = name_pages(class);
 
-    if !path
+    let is_zip = path
         .extension()
-        .is_some_and(|extension| extension.eq_ignore_ascii_case("zip"))
-    {
+        .is_some_and(|extension| extension.eq_ignore_ascii_case("zip"));
+    if !is_zip && !is_stream(path)? {
+        let names = Vec::from_iter(pages.iter().map(|(name, _)| Path::new(name)));
+        let dir = ExportDir::begin(Export::Feedback, path, &names)?;
         for (name, submission) in &pages {
             let page = student_page(class_dir, submission, settings)?;
-            let file = path.join(name);
-            std::fs::create_dir_all(file.with_file_name("")).map_err(cannot_write)?;
-            Export::Html.write(&file, page.as_bytes())?;
-            record_output(&file);
+            record_output(&dir.write(name.as_ref(), page.as_bytes())?);
         }
         return Ok(pages.len());
     }
 
-    let export = Export::Feedback.create(path)?;
-    let mut archive = ZipWriter::new(BufWriter::new(export.file()));
+    // A pipe cannot seek, as the writer must.
+    let mut archive = ZipWriter::new(Cursor::new(Vec::new()));
     let options = SimpleFileOptions::default().compression_level(Some(1));
     for (name, submission) in &pages {
         let page = student_page(class_dir, submission, settings)?;
@@ -60,12 +59,8 @@ pub(crate) fn write_feedback(
             .and_then(|()| archive.write_all(page.as_bytes()))
             .map_err(cannot_write)?;
     }
-    let finish = || {
-        archive.set_comment(Export::FEEDBACK_COMMENT)?;
-        archive.finish()?.flush()
-    };
-    finish().map_err(cannot_write)?;
-    export.commit()?;
+    let bytes = archive.finish().map_err(io::Error::from)?.into_inner();
+    Export::Feedback.write(path, &bytes)?;
     record_output(path);
     Ok(pages.len())
 }

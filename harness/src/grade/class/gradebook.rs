@@ -7,13 +7,10 @@ use std::path::{Path, PathBuf};
 use checker::formatting::pluralize;
 use results::Exit;
 use results::document::{ClassDocument, GradeDocument};
-use results::outcome::read_class_file;
 use results::quote::{escape_formula, is_formula};
-use results::writing::has_contents;
 
 use super::table::{StudentTable, is_points_possible};
 use crate::error::FatalError;
-use crate::run::store::stored_results;
 
 /// The cell with which Canvas excuses a student from an assignment.
 const EXCUSED: &str = "EX";
@@ -70,42 +67,8 @@ impl Gradebook {
         })
     }
 
-    /// Fails unless the file is new, or is a gradebook of `suite` that nobody has edited. `earlier`
-    /// is the result that the command continues.
-    pub(crate) fn check(
-        &self,
-        earlier: Option<&ClassDocument>,
-        suite: &str,
-    ) -> Result<(), FatalError> {
-        let refuse = |cause: String| {
-            let message = format!("--gradebook {}: {cause}", self.path.display());
-            FatalError::new(Exit::CannotCreate, message)
-        };
-        if self.path.is_dir() {
-            return Err(refuse("this is a directory. Name a file.".to_owned()));
-        }
-        if !has_contents(&self.path).map_err(|error| refuse(error.to_string()))? {
-            return Ok(());
-        }
-
-        let bytes = std::fs::read(&self.path).map_err(|error| refuse(error.to_string()))?;
-        let hash = hash(&bytes);
-        let has_written =
-            |class: &ClassDocument| class.suite == suite && class.gradebooks.contains(&hash);
-        let mut stored = stored_results().filter_map(|dir| read_class_file(&dir).ok());
-        if earlier.is_some_and(has_written) || stored.any(|class| has_written(&class)) {
-            return Ok(());
-        }
-        Err(refuse(
-            "this file was not written for these results, or has been edited since. Delete it, or \
-             choose another path."
-                .to_owned(),
-        ))
-    }
-
-    /// Enters the points of every student whose items are all decided. Notes in `class` that the
-    /// result may be replaced, so `class` must be saved before it is written.
-    pub(crate) fn fill(mut self, class: &mut ClassDocument) -> Result<FilledGradebook, FatalError> {
+    /// Enters the points of every student whose items are all decided.
+    pub(crate) fn fill(mut self, class: &ClassDocument) -> Result<FilledGradebook, FatalError> {
         let mut grades = BTreeMap::new();
         for submission in &class.submissions {
             for student in &submission.students {
@@ -153,10 +116,6 @@ impl Gradebook {
             summary += &format!(", scaled from {max_points} to {maximum}");
         }
         let bytes = to_csv(&self.table)?;
-        let hash = hash(&bytes);
-        if !class.gradebooks.contains(&hash) {
-            class.gradebooks.push(hash);
-        }
         Ok(FilledGradebook {
             bytes,
             summary: summary + ".",
@@ -276,8 +235,4 @@ fn to_csv(table: &StudentTable) -> io::Result<Vec<u8>> {
         writer.write_record(cells)?;
     }
     writer.into_inner().map_err(csv::IntoInnerError::into_error)
-}
-
-fn hash(bytes: &[u8]) -> String {
-    format!("blake3:{}", blake3::hash(bytes))
 }

@@ -147,12 +147,8 @@ impl<'a, S: SuiteSource> ClassGrader<'a, S> {
             template,
             whole,
         };
-        if let Some(gradebook) = &request.gradebook {
-            gradebook.check(earlier.as_ref(), suite)?;
-        }
         if let Some(earlier) = earlier {
             grader.check_earlier(&earlier, reporter)?;
-            grader.class.gradebooks = earlier.gradebooks;
         }
         grader.restore(&items, shared_hash, reporter, settings)?;
         Ok(grader)

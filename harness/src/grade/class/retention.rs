@@ -10,9 +10,10 @@ use checker::report::Verdict;
 use results::document::{GradeDocument, ItemResult};
 use results::outcome::STAFF_REPORT_FILE;
 use results::run_dir::{
-    HISTORY_FILE, JOURNAL_FILE, NODES_DIR, OwnFiles, PROGRAMS_DIR, REPORT_FILE, disk_usage,
-    remove_and_list, trim_to_size,
+    HISTORY_FILE, JOURNAL_FILE, NODES_DIR, OwnFiles, PLAN_FILE, PROGRAMS_DIR, REPORT_FILE,
+    SHRUNK_DIR, START_DIR, disk_usage, remove_and_list, trim_to_size,
 };
+use sandbox::lookup;
 
 use crate::prepare::kept_copy;
 use crate::program::Settings;
@@ -63,6 +64,12 @@ fn shrink(dir: &Path, items: &[ItemResult], pages: &[&str], max_bytes: u64) {
         .flat_map(ItemResult::leaves)
         .flat_map(|item| &item.runs)
         .collect();
+    // Without its plan, a later command would take the rest of a run for files of the user.
+    let run_dirs = runs.iter().map(|run| PathBuf::from(&run.run_dir));
+    for run_dir in run_dirs.chain([dir.join(START_DIR)]) {
+        let plans = [run_dir.join(SHRUNK_DIR), run_dir].map(|dir| dir.join(PLAN_FILE));
+        keep.extend(plans.into_iter().filter(|plan| lookup::exists(plan)));
+    }
     // The recording of a failure that does not replay is the only evidence.
     runs.retain(|run| run.replayable || run.verdict == Verdict::Valid);
     runs.sort_by_cached_key(|run| {

@@ -74,7 +74,7 @@ fn to_class(roster: Roster, verdicts: &[Verdict]) -> ClassDocument {
     class
 }
 
-fn fill(roster: &[u8], column: Option<&str>, class: &mut ClassDocument) -> String {
+fn fill(roster: &[u8], column: Option<&str>, class: &ClassDocument) -> String {
     let table = StudentTable::parse(roster).expect("a roster");
     let gradebook = Gradebook::new(Path::new("up.csv"), table, column, ["New", "s"]).unwrap();
     String::from_utf8(gradebook.fill(class).unwrap().bytes).expect("text")

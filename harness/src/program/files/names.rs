@@ -4,6 +4,7 @@ use std::ffi::OsStr;
 use std::path::Path;
 
 use results::run_dir::JOURNAL_FILE;
+use results::writing::LEDGER_DIR;
 
 use super::{DEFAULT_STORE_DIR, FileClass};
 
@@ -39,6 +40,8 @@ pub(crate) fn classify_by_path(path: &Path) -> Option<FileClass> {
         Some(FileClass::Cache)
     } else if is_one_of(name, &CLUTTER) || name.as_encoded_bytes().starts_with(b"._") {
         Some(FileClass::Clutter)
+    } else if name == LEDGER_DIR {
+        Some(FileClass::Result)
     } else if is_dated(name) && is_in_store() {
         // A result that is still being written has no document yet.
         Some(FileClass::Result)

@@ -4,6 +4,7 @@
 //! there is still no classmate, suite or private file to be found.
 
 use std::io;
+use std::os::unix::fs::FileTypeExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -51,7 +52,9 @@ impl WorkerAccess {
             view.reveal_below(path);
         }
 
-        view.set_access(Access::Hidden, &self.hidden);
+        // An export may go to a device such as `/dev/null`, which programs need too.
+        let hidden = self.hidden.iter().filter(|path| !is_device(path));
+        view.set_access(Access::Hidden, hidden);
         view.set_access(Access::Read, &self.readable);
         for path in &self.uploads {
             view.expose_without_following(path);
@@ -72,6 +75,11 @@ impl WorkerAccess {
         view.set_access(Access::Write, &self.writable);
         Sandbox::wrap_supervisor(command, view, layers)
     }
+}
+
+fn is_device(path: &Path) -> bool {
+    let metadata = lookup::ok(path, path.metadata());
+    metadata.is_some_and(|metadata| metadata.file_type().is_char_device())
 }
 
 /// Returns a symbolic link in the absolute `path` that leads out of its own directory, and not to a

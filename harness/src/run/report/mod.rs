@@ -16,7 +16,7 @@ use results::outcome::{
     CommandOutcome, GRADE_FILE, ResultDocument, STAFF_REPORT_FILE, read_grade_file,
 };
 use results::render::{self, HtmlPage, LinkBase, SmallestRun};
-use results::run_dir::{REPORT_FILE, RunDirError, has_recording, write_atomically};
+use results::run_dir::{PLAN_FILE, REPORT_FILE, RunDirError, has_recording, write_atomically};
 use results::trace::{Op, Trace};
 use results::{RunDir, VerdictDocument};
 
@@ -138,6 +138,8 @@ pub(crate) fn save_failure_reports(
     settings: &Settings,
 ) -> Result<(), RunDirError> {
     let mut runs = Vec::from_iter(grade.runs().filter(|run| run.verdict != Verdict::Valid));
+    // A page alone does not show a later command that its directory is that of a run.
+    runs.retain(|run| Path::new(&run.run_dir).join(PLAN_FILE).exists());
     // The others link to the pages of the runs that were shrunk.
     runs.sort_by_key(|run| run.reduction.is_none());
     for run in runs {
