@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use checker::Verdict;
 use harness::run::simulate;
-use support::sample;
+use support::{CommandExt, sample};
 use workloads::random::Seed;
 use workloads::scenario::{FaultRequest, ScheduledFault};
-use workloads::suite::{BUILT_IN, ItemKind, Suite};
+use workloads::suite::{BUILT_IN, ItemKind, Suite, built_in};
 use workloads::{Bug, Requirement, RunOptions, Workload, built_in_workloads};
 
 use crate::zoo::trial::trial_options;
@@ -159,6 +159,25 @@ fn any_exposes_bug(
     false
 }
 
+/// Returns whether a transcript of the workload's suite fails the node with `bug`. Some bugs need
+/// values that random requests hardly ever have.
+fn fails_a_transcript(workload: &Workload, bug: &Bug) -> bool {
+    let Some(suite) = built_in(&workload.name) else {
+        return false;
+    };
+    let mut command = support::splitbrain();
+    command.args(["grade", &workload.name, "--bin", support::binary()]);
+    for item in suite.parse().expect("a suite").items {
+        if let ItemKind::Transcript(_) = item.kind {
+            command.args(["--item", &item.id]);
+        }
+    }
+
+    let dir = tempfile::tempdir().expect("a directory");
+    command.args(["--", "node", &workload.name, "--bug", &bug.name]);
+    command.current_dir(&dir).capture().exit_code == Some(1)
+}
+
 #[test]
 fn every_check_has_a_requirement() {
     let mut unmapped = Vec::new();
@@ -231,6 +250,7 @@ fn suites_catch_every_requirement_bug() {
                 .collect();
             let is_caught = if is_simulated {
                 any_exposes_bug(&candidates, workload, requirement)
+                    || fails_a_transcript(workload, bug)
             } else {
                 !candidates.is_empty() && bug.fails.as_deref() == Some(check)
             };
