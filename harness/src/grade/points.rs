@@ -6,7 +6,7 @@ use checker::Verdict;
 use checker::report::{AnomalyKind, Score};
 use results::VerdictDocument;
 use results::document::{
-    DeterminismLevel, GradeDocument, ItemCause, ItemResult, Mismatch, StopReason,
+    DeterminismLevel, GradeDocument, ItemCause, ItemResult, Mismatch, Points, StopReason,
 };
 use workloads::suite::transcript::{TranscriptResult, render_side_by_side};
 use workloads::suite::{Item, ItemKind, Suite, transcript};
@@ -190,7 +190,7 @@ pub(super) fn score_runs(
             Ok(run) => partial_credit(item, run),
             Err(_) => 0,
         });
-        row.points = credits.min().unwrap_or(0);
+        row.points = credits.min().unwrap_or(0).into();
     }
     row.runs = runs.into_iter().filter_map(Result::ok).collect();
     let mut checks = row.runs.iter().flat_map(|run| &run.checks);
@@ -300,13 +300,13 @@ fn partial_credit(item: &Item, run: &VerdictDocument) -> u32 {
     let (points, max_points) = Score::total(&run.checks);
     match run.verdict {
         Verdict::Valid => item.points,
-        _ => share(item, points, max_points).min(item.points.saturating_sub(1)),
+        _ => share(item, points.into(), max_points).min(item.points.saturating_sub(1)),
     }
 }
 
 /// Returns the points of `item` for `points` out of `max_points`, rounded down.
-fn share(item: &Item, points: u32, max_points: u32) -> u32 {
-    let share = u64::from(item.points) * u64::from(points) / u64::from(max_points.max(1));
+fn share(item: &Item, points: Points, max_points: u32) -> u32 {
+    let share = u64::from(item.points) * points.floor() / u64::from(max_points.max(1));
     u32::try_from(share).unwrap_or(item.points)
 }
 
@@ -324,7 +324,7 @@ pub(super) fn reweigh(results: &mut [ItemResult], request: &GradeRequest) {
 
         let inner = || result.items.iter();
         result.max_points = item.points;
-        result.points = match &item.kind {
+        let points = match &item.kind {
             _ if result.verdict == Verdict::Valid => item.points,
             _ if item.is_sub_suite() => share(
                 item,
@@ -343,6 +343,7 @@ pub(super) fn reweigh(results: &mut [ItemResult], request: &GradeRequest) {
             }
             _ => 0,
         };
+        result.points = points.into();
     }
 }
 
@@ -370,7 +371,7 @@ pub(super) fn score_sub_suite(item: &Item, grade: &GradeDocument) -> ItemResult 
             None => nested_note(failed, &grade.items),
         };
         result = ItemResult {
-            points: share(item, grade.points, grade.max_points),
+            points: share(item, grade.points, grade.max_points).into(),
             note,
             mismatches: failed.mismatches.clone(),
             requests: failed.requests.clone(),

@@ -247,10 +247,17 @@ fn grade_small_suite(stopped: bool) -> (GradeDocument, RecordingObserver) {
 #[test]
 fn grades_suite_with_points_per_item() {
     let (document, observer) = grade_small_suite(false);
-    let rows: Vec<(&str, Verdict, u32, u32)> = document
+    let rows: Vec<(&str, Verdict, u64, u32)> = document
         .items
         .iter()
-        .map(|item| (item.id.as_str(), item.verdict, item.points, item.max_points))
+        .map(|item| {
+            (
+                item.id.as_str(),
+                item.verdict,
+                item.points.floor(),
+                item.max_points,
+            )
+        })
         .collect();
     assert_eq!(
         rows,

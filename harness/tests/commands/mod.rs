@@ -24,7 +24,7 @@ mod results;
 mod seeds;
 mod wrappers;
 
-use ::results::document::ClassDocument;
+use ::results::document::{ClassDocument, Points};
 use serde_json::Value;
 use support::Skip;
 use support::test_env::TestEnv;
@@ -52,10 +52,10 @@ fn write_suite(env: &TestEnv, keys: &str) {
 }
 
 /// Returns the points of each student, or `None` for one who is not graded.
-fn scores(class: &Value) -> Vec<Option<u32>> {
+fn scores(class: &Value) -> Vec<Option<u64>> {
     let class: ClassDocument = serde_json::from_value(class.clone()).expect("a class");
     let submissions = class.submissions.iter();
     submissions
-        .map(|submission| submission.grade.score())
+        .map(|submission| submission.grade.score().map(Points::floor))
         .collect()
 }

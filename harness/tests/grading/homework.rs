@@ -1,6 +1,6 @@
 //! A small class with one correct student, to which a test adds others.
 
-use results::document::{ClassDocument, GradeDocument};
+use results::document::{ClassDocument, GradeDocument, Points};
 use support::Skip;
 use support::test_env::TestEnv;
 
@@ -52,6 +52,7 @@ pub(crate) fn assert_scores(env: &TestEnv, command: &str, expected: &[Option<u32
     let items = grades.iter().flat_map(|grade| &grade.items);
     let notes = Vec::from_iter(items.map(|item| item.note.as_str())).join("\n");
     let scores = Vec::from_iter(grades.iter().map(GradeDocument::score));
+    let expected = Vec::from_iter(expected.iter().map(|score| score.map(Points::from)));
     assert_eq!(scores, expected, "{notes}");
     notes
 }

@@ -237,8 +237,12 @@ fn assert_only_grew(now: &Value, then: &Value, place: &str) {
                 let was_required = required(then).is_some_and(|names| names.contains(&name));
                 assert!(was_required, "{place}: {name} needs a default");
             }
+            // Every integer is a number.
+            let has_widened = now["type"] != then["type"]
+                && now["type"].to_string() == then["type"].to_string().replace("integer", "number");
             for (keyword, value) in keywords {
-                if keyword != "description" && keyword != "required" {
+                let is_widened = has_widened && (keyword == "type" || keyword == "format");
+                if keyword != "description" && keyword != "required" && !is_widened {
                     assert_only_grew(&now[keyword], value, &format!("{place}/{keyword}"));
                 }
             }

@@ -23,7 +23,7 @@ fn names_and_comments_do_not_change_the_schedule() {
 
     let mut hashes = BTreeSet::new();
     for grade in grades(&env, &grade_item("lww-kv", "races")) {
-        assert_eq!(grade.score(), Some(0));
+        assert_eq!(grade.score(), Some(0.into()));
         hashes.insert(Vec::from_iter(
             grade.runs().map(|run| run.journal_hash.clone()),
         ));

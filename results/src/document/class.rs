@@ -8,12 +8,15 @@ use checker::formatting::format_truncated_list;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{GradeDocument, ItemCause, ItemResult};
+use super::{GradeDocument, ItemCause, ItemResult, Points};
 
 /// The length at which directory names are shortened. File systems allow 255 bytes.
 const MAX_DIR_NAME_BYTES: usize = 200;
 /// The number of undecided items that the note of a submission names.
 const MAX_UNDECIDED_ITEMS: usize = 4;
+/// The remedy for an adjustment whose maximum has changed.
+const CONFIRMATION: &str = "Set the points again with `--overrides FILE`. To confirm the same \
+                            number, change the `reason`.";
 
 /// The grades of all submissions, as printed by `grade --all --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -98,7 +101,7 @@ impl ClassDocument {
     /// Returns the combined verdict of all submissions.
     #[must_use]
     pub fn verdict(&self) -> Verdict {
-        Verdict::merge(self.submitted().map(|submission| submission.grade.verdict))
+        Verdict::merge(self.submitted().map(Submission::verdict))
     }
 
     /// Returns the IDs of the suite's top-level items.
@@ -113,8 +116,8 @@ impl ClassDocument {
 
     /// Returns the scores of the graded submissions in ascending order.
     #[must_use]
-    pub fn scores(&self) -> Vec<u32> {
-        let mut scores: Vec<u32> = self
+    pub fn scores(&self) -> Vec<Points> {
+        let mut scores: Vec<Points> = self
             .submissions
             .iter()
             .filter_map(|submission| submission.grade.score())
@@ -157,14 +160,14 @@ impl ClassDocument {
         let passed = self
             .submissions
             .iter()
-            .filter(|submission| submission.grade.verdict == Verdict::Valid)
+            .filter(|submission| submission.verdict() == Verdict::Valid)
             .count();
         let mut text = format!("{passed} of {total} submissions passed every item.");
 
         let scores = self.scores();
         if let Some(&upper) = scores.get(scores.len() / 2) {
             let lower = scores[(scores.len() - 1) / 2];
-            let median = f64::midpoint(lower.into(), upper.into());
+            let median = lower.midpoint(upper);
             text += &format!(" Median score: {median}.");
         }
         let not_graded = self.not_graded().count();
@@ -245,11 +248,19 @@ impl ClassDocument {
     pub(crate) fn undecided_by_remedy(&self) -> BTreeMap<&'static str, Vec<&Submission>> {
         let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for submission in self.submitted() {
+            if submission.grade.awaits_confirmation() {
+                continue;
+            }
             if let Some(item) = submission.grade.undecided_items().first() {
                 groups
                     .entry(item.cause.remedy())
                     .or_default()
                     .push(submission);
+            }
+        }
+        for submission in &self.submissions {
+            if submission.grade.awaits_confirmation() {
+                groups.entry(CONFIRMATION).or_default().push(submission);
             }
         }
         groups
@@ -261,6 +272,16 @@ impl Submission {
     #[must_use]
     pub fn label(&self) -> String {
         Student::label(&self.students, &self.name)
+    }
+
+    /// Returns the verdict of its grade, which is no pass while an adjustment awaits confirmation.
+    #[must_use]
+    pub fn verdict(&self) -> Verdict {
+        if self.grade.awaits_confirmation() {
+            self.grade.verdict.max(Verdict::Unknown)
+        } else {
+            self.grade.verdict
+        }
     }
 
     /// Returns whether this is the row of a student who has submitted nothing.
@@ -307,6 +328,7 @@ impl Submission {
             parts.push("late".to_owned());
         }
         match &self.grade.adjustment {
+            Some(adjustment) if adjustment.is_unconfirmed => {}
             Some(adjustment) if adjustment.is_outdated => {
                 parts.push("changed since it was adjusted".to_owned());
             }
@@ -322,6 +344,9 @@ impl Submission {
     /// empty string if every item passed.
     #[must_use]
     pub fn first_failure(&self) -> String {
+        if let Some(change) = self.grade.describe_new_maximum() {
+            return format!("not graded: {change}");
+        }
         if self.is_missing() {
             return "not submitted".to_owned();
         }

@@ -6,7 +6,7 @@ use checker::Verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Adjustment, ItemCause, ItemResult, UncaughtError, VerdictDocument};
+use super::{Adjustment, ItemCause, ItemResult, Points, UncaughtError, VerdictDocument};
 use crate::quote::shell_quote;
 
 /// The result of running a suite, as printed by `grade --format json`.
@@ -24,7 +24,7 @@ pub struct GradeDocument {
     /// The program that was graded, and its arguments.
     pub bin: Vec<String>,
     /// The points earned.
-    pub points: u32,
+    pub points: Points,
     /// The maximum number of points.
     pub max_points: u32,
     /// The points that the teacher has set. `points` includes them.
@@ -154,23 +154,30 @@ impl GradeDocument {
     }
 
     /// Returns the points, or `None` if the program was not graded: the machine is known to have
-    /// failed, an item is pending, or none of the attempted items was decided.
+    /// failed, an item is pending, an adjustment awaits confirmation, or none of the attempted
+    /// items was decided.
     ///
     /// Any other undecided item only earns no points. A program can cause that on purpose, so it
     /// must not affect the remaining items. Points that the teacher has set are decided.
     #[must_use]
-    pub fn score(&self) -> Option<u32> {
-        let open = self.undecided_items();
-        let is_spoiled =
-            |item: &&ItemResult| matches!(item.cause, ItemCause::MachineFailed | ItemCause::NotRun);
-        if open.iter().any(is_spoiled) {
+    pub fn score(&self) -> Option<Points> {
+        if self.is_incomplete() {
             return None;
         }
 
+        let open = self.undecided_items();
         let mut attempted = self.leaves();
         attempted.retain(|item| item.cause != ItemCause::NotAttempted);
         let is_decided = open.is_empty() || open.len() < attempted.len();
         is_decided.then_some(self.points)
+    }
+
+    /// Returns whether the grade waits for the teacher or the machine, and not for the student.
+    #[must_use]
+    pub fn is_incomplete(&self) -> bool {
+        let is_spoiled =
+            |item: &ItemResult| matches!(item.cause, ItemCause::MachineFailed | ItemCause::NotRun);
+        self.awaits_confirmation() || self.undecided_items().into_iter().any(is_spoiled)
     }
 
     /// Returns the leaf items whose verdict is unknown, unless the teacher has set their points.
@@ -220,7 +227,7 @@ impl GradeDocument {
     }
 
     /// Returns the grade as a student may see it. The hidden items do not affect its points or its
-    /// verdict.
+    /// verdict. A total that the teacher has set stays, with its maximum.
     #[must_use]
     pub fn without_hidden_items(&self) -> Self {
         if !self.has_hidden_items() {
@@ -230,14 +237,19 @@ impl GradeDocument {
             .items
             .iter()
             .filter_map(ItemResult::without_hidden_items);
-        Self {
+        let mut visible = Self {
             confinement: self.confinement.clone(),
             start: self.start.clone(),
             rules: self.rules.clone(),
             adjustment: self.adjustment.clone(),
             student_args: self.student_args.clone(),
             ..Self::new(&self.suite, &self.title, &self.bin, items.collect())
+        };
+        if let Some(total) = self.set_total() {
+            visible.points = total;
+            visible.max_points = self.max_points;
         }
+        visible
     }
 }
 
@@ -278,7 +290,7 @@ mod tests {
             };
             GradeDocument::new("s", "", &[], vec![failed.clone(), undecided]).score()
         };
-        assert_eq!(score("".into()), Some(0));
+        assert_eq!(score("".into()), Some(0.into()));
         assert_eq!(score(ItemCause::MachineFailed), None);
     }
 
@@ -292,8 +304,14 @@ mod tests {
             let undecided = item(Verdict::Unknown, ItemCause::MachineOrProgram);
             GradeDocument::new("s", "", &[], vec![undecided, other]).score()
         };
-        assert_eq!(score_next_to(item(Verdict::Valid, "".into())), Some(5));
-        assert_eq!(score_next_to(item(Verdict::Invalid, "".into())), Some(0));
+        assert_eq!(
+            score_next_to(item(Verdict::Valid, "".into())),
+            Some(5.into())
+        );
+        assert_eq!(
+            score_next_to(item(Verdict::Invalid, "".into())),
+            Some(0.into())
+        );
         assert_eq!(
             score_next_to(item(Verdict::Invalid, ItemCause::NotAttempted)),
             None

@@ -5,7 +5,7 @@ use checker::report::AnomalyKind;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{ItemCause, UncaughtError, VerdictDocument};
+use super::{ItemCause, Points, UncaughtError, VerdictDocument};
 
 /// The result of one suite item.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -20,10 +20,10 @@ pub struct ItemResult {
     /// The verdict for this item.
     pub verdict: Verdict,
     /// The points earned.
-    pub points: u32,
+    pub points: Points,
     /// If the teacher has set `points`, those that the program earned.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub earned_points: Option<u32>,
+    pub earned_points: Option<Points>,
     /// The maximum number of points.
     pub max_points: u32,
     /// Whether the item checks so little that passing it is weak evidence of correctness.
@@ -82,9 +82,9 @@ impl ItemResult {
             title: title.to_owned(),
             verdict,
             points: if verdict == Verdict::Valid {
-                max_points
+                max_points.into()
             } else {
-                0
+                Points::default()
             },
             earned_points: None,
             max_points,
@@ -181,8 +181,13 @@ impl ItemResult {
     }
 
     /// Returns the points earned, or `None` if the item is undecided.
-    pub(crate) fn decided_points(&self) -> Option<u32> {
+    pub(crate) fn decided_points(&self) -> Option<Points> {
         (self.verdict != Verdict::Unknown || self.is_adjusted()).then_some(self.points)
+    }
+
+    /// Returns the points that the item has not earned.
+    pub(crate) fn lost_points(&self) -> Points {
+        Points::from(self.max_points).saturating_sub(self.points)
     }
 
     /// Returns whether the teacher has set the points.
@@ -255,7 +260,7 @@ impl ItemResult {
             .map(|item| u64::from(item.max_points))
             .sum();
         let scale = |points: u64| (u64::from(self.max_points) * points / suite_max.max(1)) as u32;
-        let visible_points = items.iter().map(|item| u64::from(item.points)).sum();
+        let visible_points = items.iter().map(|item| item.points.floor()).sum();
         let visible_max = items.iter().map(|item| u64::from(item.max_points)).sum();
 
         Some(Self {
@@ -263,7 +268,7 @@ impl ItemResult {
             title: self.title.clone(),
             rules: self.rules.clone(),
             verdict: Verdict::merge(items.iter().map(|item| item.verdict)),
-            points: scale(visible_points),
+            points: scale(visible_points).into(),
             max_points: scale(visible_max),
             items,
             ..example

@@ -87,7 +87,7 @@ pub struct UnstableItem {
     /// The item's id.
     pub id: String,
     /// The points for each of the document's `seeds`.
-    pub points: Vec<u32>,
+    pub points: Vec<super::Points>,
 }
 
 /// The result of a variant, compared with the expectation.

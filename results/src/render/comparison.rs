@@ -9,6 +9,7 @@ use serde::Serialize;
 use super::export::{ReportCase, TestReport};
 use super::terminal::render_list;
 use super::terminal::style::Style;
+use crate::document::Points;
 
 /// The cases whose verdict, points or failure differ between two reports.
 #[derive(Debug, Serialize)]
@@ -44,14 +45,14 @@ enum ChangeKind {
 /// The extent to which a case has failed. The default is a pass with full points.
 #[derive(Default, PartialEq, PartialOrd)]
 struct Severity {
-    lost_points: u32,
+    lost_points: Points,
     verdict: Verdict,
 }
 
 impl Severity {
     fn new(case: &ReportCase) -> Self {
         Self {
-            lost_points: case.max_points.saturating_sub(case.points),
+            lost_points: Points::from(case.max_points).saturating_sub(case.points),
             verdict: case.verdict,
         }
     }
@@ -81,7 +82,7 @@ impl CasePair<'_> {
         };
         if new < old {
             Some(ChangeKind::Better)
-        } else if new.lost_points > 0 && before.finding != after.finding {
+        } else if new.lost_points > Points::default() && before.finding != after.finding {
             Some(ChangeKind::Other)
         } else {
             None

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use checker::formatting::pluralize;
 use results::Exit;
-use results::document::{ClassDocument, GradeDocument};
+use results::document::{ClassDocument, GradeDocument, Points};
 use results::quote::{escape_formula, is_formula};
 
 use super::table::{StudentTable, is_points_possible};
@@ -100,7 +100,7 @@ impl Gradebook {
                 && !row.cells[self.column].trim().eq_ignore_ascii_case(EXCUSED)
             {
                 row.cells[self.column] = scale.format(points);
-                scaled_to = scale.is_scaled().then(|| scale.format(max_points));
+                scaled_to = scale.is_scaled().then(|| scale.format(max_points.into()));
                 count += 1;
             }
         }
@@ -166,7 +166,7 @@ fn find_assignment(table: &StudentTable, titles: &[&str]) -> Result<Option<usize
 }
 
 /// Returns the points of a grade in which nothing is left to decide.
-fn final_points(grade: &GradeDocument) -> Option<u32> {
+fn final_points(grade: &GradeDocument) -> Option<Points> {
     grade.score().filter(|_| grade.undecided_items().is_empty())
 }
 
@@ -200,7 +200,7 @@ impl Scale {
         (self.factor - 1.0).abs() > f64::EPSILON
     }
 
-    fn format(&self, points: u32) -> String {
+    fn format(&self, points: Points) -> String {
         let text = ((f64::from(points) * self.factor * 100.0).round() / 100.0).to_string();
         if self.has_decimal_comma {
             text.replace('.', ",")

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use results::document::{Adjustment, ClassDocument};
+use results::document::{Adjustment, ClassDocument, Points};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use workloads::options::unknown_name_message;
@@ -23,7 +23,7 @@ struct Override {
     build: Option<String>,
     #[serde(default)]
     args: Vec<String>,
-    points: Option<Points>,
+    points: Option<SetPoints>,
     reason: Option<String>,
 }
 
@@ -38,9 +38,9 @@ enum Patterns {
 /// The total, or the points of some items.
 #[derive(Deserialize, JsonSchema)]
 #[serde(untagged)]
-enum Points {
-    Total(u32),
-    ByItem(BTreeMap<String, u32>),
+enum SetPoints {
+    Total(f64),
+    ByItem(BTreeMap<String, f64>),
 }
 
 /// Sets the options and the points of the submissions that the TOML file `file` names. `suite` must
@@ -123,7 +123,7 @@ impl Override {
     }
 }
 
-impl Points {
+impl SetPoints {
     fn to_adjustment(&self, reason: String, suite: &Suite) -> Result<Adjustment, String> {
         let mut adjustment = Adjustment {
             reason,
@@ -132,8 +132,7 @@ impl Points {
         match self {
             Self::Total(total) => {
                 let max_points = suite.items.iter().map(|item| item.points).sum();
-                check_points(*total, max_points, "the suite")?;
-                adjustment.total = Some(*total);
+                adjustment.total = Some(check_points(*total, max_points, "the suite")?);
             }
             Self::ByItem(items) => {
                 for (id, points) in items {
@@ -141,22 +140,22 @@ impl Points {
                         let known = suite.items.iter().map(|item| item.id.as_str());
                         return Err(unknown_name_message("item", id, known));
                     };
-                    check_points(*points, item.points, &format!("item {id}"))?;
+                    let points = check_points(*points, item.points, &format!("item {id}"))?;
+                    adjustment.items.insert(id.clone(), points);
                 }
-                adjustment.items.clone_from(items);
             }
         }
         Ok(adjustment)
     }
 }
 
-fn check_points(points: u32, max_points: u32, subject: &str) -> Result<(), String> {
-    if points > max_points {
+fn check_points(number: f64, max_points: u32, subject: &str) -> Result<Points, String> {
+    if number > max_points.into() {
         return Err(format!(
-            "`points` is {points}, but {subject} has only {max_points}"
+            "`points` is {number}, but {subject} has only {max_points}"
         ));
     }
-    Ok(())
+    Points::try_from(number).map_err(|error| format!("`points`: {error}"))
 }
 
 /// Ties each adjustment to the files that the submission had when it was first seen. If there is no

@@ -226,7 +226,7 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
 
         // A wrong guess must not become the student's score.
         if let Some(reason) = doubt
-            && document.score() == Some(0)
+            && document.score().is_some_and(|points| points == 0)
             && !document.interrupted
         {
             let error = PrepareError::new(PrepareErrorKind::AmbiguousProgram, reason);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use results::document::ItemResult;
+use results::document::{ItemResult, Points};
 use serde::{Deserialize, Serialize};
 use workloads::Event;
 use workloads::campaign::Timing;
@@ -33,7 +33,7 @@ pub(crate) enum GradeNotice {
     CandidateNotBuilt,
     /// All items have their points, and failures are about to be shrunk.
     Scored {
-        points: u32,
+        points: Points,
         max_points: u32,
     },
 }

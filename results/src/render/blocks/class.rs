@@ -46,7 +46,7 @@ pub(in crate::render) fn submission_table(class: &ClassDocument, item_titles: &[
         // The submissions in an edited file may have different items.
         for index in 0..item_titles.len() {
             let item = grade.items.get(index);
-            let points = item.map(|item| Span::points(item.verdict, item.decided_points()));
+            let points = item.map(|item| Span::points(item.verdict, grade.item_points(item)));
             row.push(points.unwrap_or_default().into());
         }
         row.push(escape_and_truncate_end(&submission.note(), MAX_NOTE_CHARS).into());

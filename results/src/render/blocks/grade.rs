@@ -4,7 +4,7 @@ use checker::Verdict;
 use checker::formatting::pluralize;
 
 use super::{Block, Column, Link, Span, Table, Text, Tone};
-use crate::document::{GradeDocument, ItemResult};
+use crate::document::{GradeDocument, ItemResult, Points};
 use crate::quote::escape_control;
 
 /// The marker in the score table for a weak item, which almost any program passes.
@@ -64,10 +64,7 @@ pub(in crate::render) fn cause_title(cause: &ItemGroup<'_>) -> String {
         format!("{} items", ids.len())
     };
 
-    let points: u64 = cause
-        .iter()
-        .map(|item| u64::from(item.max_points.saturating_sub(item.points)))
-        .sum();
+    let points: Points = cause.iter().map(|item| item.lost_points()).sum();
     let outcome = if cause[0].verdict == Verdict::Unknown {
         "undecided"
     } else {

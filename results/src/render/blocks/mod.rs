@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 
 use checker::Verdict;
 
+use crate::document::Points;
 use crate::run_dir::replay_command;
 
 /// The semantic role of a piece of text, which determines its colour.
@@ -93,7 +94,7 @@ impl Span {
     }
 
     /// Creates a span for the points of a result, or a dash if it has none.
-    fn points(verdict: Verdict, points: Option<u32>) -> Self {
+    fn points(verdict: Verdict, points: Option<Points>) -> Self {
         let text = points.map_or_else(|| "-".to_owned(), |points| points.to_string());
         Self::new(Tone::from_verdict(verdict), text)
     }

@@ -30,7 +30,7 @@ pub fn grade_to_gradescope(grade: &GradeDocument) -> String {
     let report = TestReport::from_grade(&GradeDocument::new(&grade.suite, "", &[], items));
     let mut document = report.to_gradescope();
     if grade.adjustment.is_some() {
-        document["score"] = grade.points.into();
+        document["score"] = json!(grade.points);
         if let Some(text) = grade.without_hidden_items().describe_adjustment() {
             document["output"] = text.into();
             document["output_format"] = "text".into();

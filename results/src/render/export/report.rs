@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use crate::campaign::{CampaignDir, CampaignDocument, CellResult, Records};
 use crate::document::{
-    ClassDocument, EvidenceMessage, FindingKey, GradeDocument, ItemResult, Submission,
+    ClassDocument, EvidenceMessage, FindingKey, GradeDocument, ItemResult, Points, Submission,
     VerdictDocument,
 };
 use crate::outcome::{CommandOutcome, ResultDocument};
@@ -57,7 +57,7 @@ pub struct ReportCase {
     /// The verdict for this case.
     pub verdict: Verdict,
     /// The points earned. Outside a suite, this is 1 for a pass and 0 otherwise.
-    pub points: u32,
+    pub points: Points,
     /// The maximum number of points.
     pub max_points: u32,
     /// The time taken, in seconds.
@@ -88,7 +88,7 @@ pub struct ReportCase {
     pub(super) not_graded: bool,
     /// The points earned for each item, or `None` if it is undecided. Set only for a submission.
     #[serde(skip)]
-    pub(super) parts: Vec<Option<u32>>,
+    pub(super) parts: Vec<Option<Points>>,
 }
 
 impl ReportCase {
@@ -97,7 +97,7 @@ impl ReportCase {
             name: name.to_owned(),
             verdict,
             note: note.to_owned(),
-            points: if verdict == Verdict::Valid { 1 } else { 0 },
+            points: u32::from(verdict == Verdict::Valid).into(),
             max_points: 1,
             ..Self::default()
         }
@@ -139,7 +139,7 @@ impl ReportCase {
     }
 
     /// Returns the points earned, or `None` for a submission without a score.
-    pub(super) fn score(&self) -> Option<u32> {
+    pub(super) fn score(&self) -> Option<Points> {
         if self.not_graded {
             None
         } else {
@@ -154,9 +154,13 @@ impl ReportCase {
             points: grade.points,
             max_points: grade.max_points,
             time_s: grade.items.iter().map(|item| item.time_s).sum(),
-            parts: grade.items.iter().map(ItemResult::decided_points).collect(),
+            parts: Vec::from_iter(grade.items.iter().map(|item| grade.item_points(item))),
             not_graded: grade.score().is_none(),
-            ..Self::new(&submission.label(), grade.verdict, &submission.note())
+            ..Self::new(
+                &submission.label(),
+                submission.verdict(),
+                &submission.note(),
+            )
         };
         case.with_evidence(grade.items.iter().find_map(ItemResult::failed_run))
     }
@@ -256,8 +260,10 @@ impl TestReport {
         };
         // Consumers look only at the cases. If their combined verdict differs from the overall one,
         // as after an interruption or a failed self-check, add a case that carries the overall
-        // verdict.
-        if Verdict::merge(report.cases.iter().map(|case| case.verdict)) != report.verdict {
+        // verdict. In a class, it would look like a student.
+        let is_class = report.item_ids.is_some();
+        let combined = Verdict::merge(report.cases.iter().map(|case| case.verdict));
+        if combined != report.verdict && !is_class {
             report
                 .cases
                 .push(ReportCase::new("complete", report.verdict, &report.summary));
@@ -267,8 +273,8 @@ impl TestReport {
 
     /// Returns the total points earned.
     #[must_use]
-    pub fn points(&self) -> u64 {
-        self.cases.iter().map(|case| u64::from(case.points)).sum()
+    pub fn points(&self) -> Points {
+        self.cases.iter().map(|case| case.points).sum()
     }
 
     fn new(name: &str, verdict: Verdict, summary: &str, cases: Vec<ReportCase>) -> Self {

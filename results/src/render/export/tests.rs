@@ -60,7 +60,7 @@ fn gradescope_report_has_scores_and_visibility() {
     let schema = json!({"properties": {"tests": {"items": test}, "output": false}});
 
     let document = assert_valid(&report.to_gradescope().to_string(), &schema);
-    assert_eq!(document["score"], grade.points);
+    assert_eq!(document["score"], serde_json::json!(grade.points));
     assert_eq!(document["tests"][0]["visibility"], "after_due_date");
 }
 
@@ -121,7 +121,7 @@ fn csv_escapes_hostile_text() {
 #[test]
 fn csv_keeps_rows_of_unequal_length_apart() {
     let mut report = hostile_report(3);
-    report.cases[1].parts.push(Some(1));
+    report.cases[1].parts.push(Some(1.into()));
     let csv = report.to_csv();
     let mut reader = csv::ReaderBuilder::new()
         .flexible(true)

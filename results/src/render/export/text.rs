@@ -3,7 +3,7 @@
 use super::markdown::{code_block, escape_markdown, render_block};
 use super::report::{ReportCase, TestReport};
 use super::reproduction::reproduction_section;
-use crate::document::EvidenceMessage;
+use crate::document::{EvidenceMessage, Points};
 use crate::quote::{escape_and_truncate_middle, escape_formula};
 
 /// The maximum number of failures whose evidence is included in Markdown.
@@ -91,7 +91,7 @@ impl TestReport {
     }
 }
 
-fn format_points(points: Option<u32>) -> String {
+fn format_points(points: Option<Points>) -> String {
     points.map_or_else(String::new, |points| points.to_string())
 }
 

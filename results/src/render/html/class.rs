@@ -119,7 +119,8 @@ fn histogram(class: &ClassDocument) -> Markup {
 
     let max_points = max_points(class);
     for score in class.scores() {
-        let range = HISTOGRAM_RANGES * u64::from(score) / u64::from(max_points.max(1));
+        let range =
+            (HISTOGRAM_RANGES as f64 * f64::from(score)) as u64 / u64::from(max_points.max(1));
         let bar = &mut bars[range.min(HISTOGRAM_RANGES) as usize];
         bar.counts[0] += 1;
     }

@@ -8,11 +8,13 @@ use maud::{Markup, html};
 
 use super::blocks::render_rows;
 use super::item_evidence::{item_evidence, remove_log_paths};
-use super::layout::{LinkBase, command_block, headline, render_code_spans, verdict_bar};
+use super::layout::{
+    LinkBase, about_line, command_block, headline, render_code_spans, verdict_bar,
+};
 use super::page::HtmlPage;
 use super::run::uncaught_notice;
 use super::table::{Cell, Controls, table};
-use crate::document::{GradeDocument, ItemCause, ItemResult, VerdictDocument};
+use crate::document::{GradeDocument, ItemCause, ItemResult, Points, VerdictDocument};
 use crate::render::blocks::grade::{
     ItemGroup, Reader, broken_rule, cause_anchor, cause_title, describe_score, group_by_cause,
     score_table,
@@ -28,10 +30,16 @@ pub fn student_grade_page(
     links: &LinkBase,
     read_trace: &dyn Fn(&VerdictDocument) -> Option<Trace>,
 ) -> HtmlPage {
-    let notice = grade.has_hidden_items().then_some(
+    let has_set_total = grade
+        .adjustment
+        .as_ref()
+        .is_some_and(|terms| terms.total.is_some());
+    let notice = grade.has_hidden_items().then_some(if has_set_total {
+        "The suite also has hidden items, which are not shown."
+    } else {
         "This score covers only the visible items. The suite also has hidden items, which are not \
-         shown.",
-    );
+         shown."
+    });
     let mut visible = grade.without_hidden_items();
     if grade.student_args.is_some() {
         remove_log_paths(&mut visible.items);
@@ -73,13 +81,20 @@ impl GradePage<'_> {
             grade.title.clone(),
         ];
 
+        let adjustment = grade.describe_adjustment();
         let causes = group_by_cause(grade);
         let body = html! {
             div.text {
-                (headline(&about, grade.verdict, &score))
+                // The verdict is that of the program, which no longer explains the total.
+                @if adjustment.is_some() || grade.awaits_confirmation() {
+                    (about_line(&about))
+                    h1 { (score) }
+                } @else {
+                    (headline(&about, grade.verdict, &score))
+                }
                 (points_bar(grade))
                 @if let Some(notice) = notice { p.notice { (notice) } }
-                @if let Some(text) = grade.describe_adjustment() { p.notice { (text) } }
+                @if let Some(text) = &adjustment { p.notice { (text) } }
                 @for error in grade.uncaught_warnings() { (uncaught_notice(error)) }
                 (self.item_table(&causes))
                 @for (number, cause) in (1..).zip(&causes) { (self.cause_section(number, cause)) }
@@ -202,17 +217,12 @@ fn nested_rules(items: &[ItemResult], outer_rules: &str) -> Markup {
 
 /// Renders the shares of earned, undecided and lost points.
 fn points_bar(grade: &GradeDocument) -> Markup {
-    let undecided: u32 = grade
-        .items
-        .iter()
-        .filter(|item| item.decided_points().is_none())
-        .map(|item| item.max_points.saturating_sub(item.points))
-        .sum();
-    let lost = grade
-        .max_points
-        .saturating_sub(grade.points)
-        .saturating_sub(undecided);
-    verdict_bar([grade.points, undecided, lost].map(u64::from))
+    let items = grade.items.iter();
+    let open_items = items.filter(|item| item.decided_points().is_none());
+    let missing = Points::from(grade.max_points).saturating_sub(grade.points);
+    let undecided = missing.min(open_items.map(ItemResult::lost_points).sum());
+    let lost = missing.saturating_sub(undecided);
+    verdict_bar([grade.points, undecided, lost].map(Points::floor))
 }
 
 /// Renders a link to each run of an item, or of the items of a nested suite.

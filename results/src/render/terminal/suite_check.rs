@@ -56,7 +56,7 @@ fn render_stability(check: &SuiteCheckDocument, style: Style) -> String {
                 if unstable.id != item.id {
                     continue;
                 }
-                let points: Vec<String> = unstable.points.iter().map(u32::to_string).collect();
+                let points: Vec<String> = unstable.points.iter().map(ToString::to_string).collect();
                 grid.push(vec![
                     item.id.as_str().into(),
                     variant.name.as_str().into(),
