@@ -27,6 +27,7 @@ mod partial;
 mod points;
 mod probe;
 pub(crate) mod regrade;
+mod resume;
 mod runs;
 mod source;
 mod start;
