@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use engine::plan::{Plan, PlanError, Trust};
 use results::Exit;
+use results::campaign::{CampaignDir, MANIFEST_FILE};
 use results::outcome::{CLASS_FILE, GRADE_FILE};
 use results::run_dir::{
     ENVIRONMENT_FILE, NODES_DIR, PLAN_FILE, PROGRAMS_DIR, ResultKind, RunDirError, read_schema,
@@ -159,9 +160,10 @@ pub(crate) fn load(path: &Path, workload_text: Option<String>) -> Result<StoredP
 }
 
 /// Returns the plans at `path`, in alphabetical order. In a directory, those are the plans of all
-/// runs, and all other JSON files except Splitbrain's results.
+/// runs except a campaign's self-check, and all other JSON files except Splitbrain's results.
 pub(crate) fn find(path: &Path) -> std::io::Result<Vec<PathBuf>> {
     let mut plans = Vec::new();
+    let mut self_checks = Vec::new();
     let mut entries = results::run_dir::walk_tree(path)
         .sort_by_file_name()
         .into_iter();
@@ -171,7 +173,11 @@ pub(crate) fn find(path: &Path) -> std::io::Result<Vec<PathBuf>> {
         let is_root = entry.depth() == 0;
         let is_subdirectory = !is_root && entry.file_type().is_dir();
 
-        if is_subdirectory && is_skipped_in_grade(path) {
+        if (is_root || is_subdirectory) && path.join(MANIFEST_FILE).exists() {
+            self_checks.extend(self_check_runs(CampaignDir(path)));
+        }
+        let is_self_check = self_checks.iter().any(|run| run == path);
+        if is_subdirectory && (is_self_check || is_skipped_in_grade(path)) {
             entries.skip_current_dir();
         } else if (is_root || is_subdirectory) && path.join(ENVIRONMENT_FILE).exists() {
             plans.push(path.join(PLAN_FILE));
@@ -181,6 +187,18 @@ pub(crate) fn find(path: &Path) -> std::io::Result<Vec<PathBuf>> {
         }
     }
     Ok(plans)
+}
+
+/// Returns the directories of the runs of reference nodes. Some of those are meant to fail.
+fn self_check_runs(campaign: CampaignDir<'_>) -> Vec<PathBuf> {
+    // Another tool may have a file of the same name.
+    let Ok(records) = campaign.read() else {
+        return Vec::new();
+    };
+    let cells = &records.manifest.cells;
+    let is_control = |cell: usize| cells.get(cell).is_some_and(|cell| cell.control.is_some());
+    let runs = records.runs.values().filter(|run| is_control(run.cell));
+    runs.map(|run| campaign.run_path(&run.id)).collect()
 }
 
 /// Returns whether `path` is a JSON file other than one of Splitbrain's results.

@@ -81,7 +81,8 @@ fn report_shows_the_stored_facts() {
                 &[]
             };
 
-            let now = env.run_json(&format!("report stored/{kind} --csv now.csv"));
+            let report = format!("report stored/{kind} --csv now.csv --format json");
+            let now = parse(&env.stdout(&format!("{AS_OWNER} splitbrain {report}")));
 
             assert_has_facts(&now, &then, ignored, &format!("{commit} {kind}"));
             let scores = |file: &str| env.stdout(&format!("cut -d , -f 1-4 {file}"));
@@ -211,9 +212,11 @@ fn failures_of_a_stored_campaign_replay() {
         let env = require!(TestEnv::new());
         unpack(&env, commit);
 
-        let replay = format!("{AS_OWNER} splitbrain replay stored/campaign");
+        let replay = format!("{AS_OWNER} splitbrain replay stored/campaign --bin counter.py");
 
-        env.assert_prints(&replay, 1, "FAIL stored/campaign/runs/...Lost updates");
+        // The five runs of its self-check are not the user's.
+        let expected = "FAIL stored/campaign/runs/...Lost updates ... 0 of 2 plans passed";
+        env.assert_prints(&replay, 1, expected);
     }
 }
 
@@ -238,8 +241,9 @@ fn assert_only_grew(now: &Value, then: &Value, place: &str) {
                 assert!(was_required, "{place}: {name} needs a default");
             }
             // Every integer is a number.
-            let has_widened = now["type"] != then["type"]
-                && now["type"].to_string() == then["type"].to_string().replace("integer", "number");
+            let [new_type, old_type] = [now, then].map(|schema| schema["type"].to_string());
+            let has_widened =
+                new_type != old_type && new_type == old_type.replace("integer", "number");
             for (keyword, value) in keywords {
                 let is_widened = has_widened && (keyword == "type" || keyword == "format");
                 if keyword != "description" && keyword != "required" && !is_widened {
