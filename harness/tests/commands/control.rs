@@ -8,7 +8,7 @@ use super::{scores, write_suite};
 
 /// Grades the class, asserts its scores, and returns its document as text.
 #[track_caller]
-fn assert_scores(env: &TestEnv, expected: &[Option<u32>]) -> String {
+fn assert_scores(env: &TestEnv, expected: &[Option<u64>]) -> String {
     let class = env.run_json("grade lab.toml --all class");
     assert_eq!(scores(&class), expected, "{class:#}");
     class.to_string()
