@@ -2,16 +2,21 @@
 
 use std::path::{Path, PathBuf};
 
+use serde::{Deserialize, Serialize};
+
 use crate::campaign::{CampaignDir, CampaignDocument, MANIFEST_FILE, Records};
-use crate::document::{ClassDocument, GradeDocument, Submission, VerdictDocument};
+use crate::document::{
+    ClassDocument, GradeDocument, ItemCause, Record, Submission, VerdictDocument,
+};
 use crate::exit::Exit;
 use crate::run_dir::names::REPLACED_DIR;
 pub use crate::run_dir::names::{
-    CLASS_FILE, EXPORT_DIR, GRADE_FILE, STAFF_REPORT_FILE, SUBMISSIONS_DIR,
+    CLASS_FILE, EXPORT_DIR, GRADE_FILE, STAFF_REPORT_FILE, SUBMISSIONS_DIR, UPLOAD_SUFFIX,
+    UPLOADS_DIR,
 };
 use crate::run_dir::{
     PLAN_FILE, RunDir, RunDirError, VERDICT_FILE, is_present, locate_grade, read_document,
-    read_verdict, resolve_subdir, write_json,
+    read_json, read_verdict, resolve_subdir, write_json,
 };
 
 /// A command's result document and the directory in which it is stored.
@@ -130,9 +135,46 @@ pub fn read_grade_file(dir: &Path) -> Result<Option<GradeDocument>, RunDirError>
     }
 }
 
-/// Atomically writes [`CLASS_FILE`] in `dir`.
+/// Returns the directory that has the pages of `grade`, the committed grade of the submission in
+/// `dir`. A regrade that was interrupted has set them aside.
+///
+/// # Errors
+///
+/// Fails like [`read_saved_grade`].
+pub fn find_saved_grade(dir: &Path, grade: &GradeDocument) -> Result<Option<PathBuf>, RunDirError> {
+    if !is_present(&dir.join(REPLACED_DIR)) {
+        return Ok(Some(dir.to_owned()));
+    }
+    for candidate in [resolve_subdir(dir, REPLACED_DIR)?, dir.to_owned()] {
+        if read_grade_file(&candidate)?.is_some_and(|saved| saved.has_same_results(grade)) {
+            return Ok(Some(candidate));
+        }
+    }
+    Ok(None)
+}
+
+/// Atomically writes [`CLASS_FILE`] in `dir`, with the record of the class.
 pub fn write_class_file(dir: &Path, class: &ClassDocument) -> Result<(), RunDirError> {
-    write_json(&dir.join(CLASS_FILE), class)
+    #[derive(Serialize)]
+    struct StoredClass<'a> {
+        #[serde(flatten)]
+        class: &'a ClassDocument,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        record: Option<&'a Record>,
+    }
+
+    let record = class.record.as_ref();
+    write_json(&dir.join(CLASS_FILE), &StoredClass { class, record })
+}
+
+/// Reads only the record of the class in `dir`, which is much faster than reading its grades.
+pub fn read_record(dir: &Path) -> Result<Option<Record>, RunDirError> {
+    #[derive(Deserialize)]
+    struct StoredClass {
+        record: Option<Record>,
+    }
+
+    Ok(read_json::<StoredClass>(&dir.join(CLASS_FILE))?.record)
 }
 
 /// Reads [`CLASS_FILE`] in `dir` as it is stored. Its paths and commands are untrusted, so use
@@ -158,19 +200,44 @@ fn read_grade(dir: &Path) -> Result<GradeDocument, RunDirError> {
     Ok(grade)
 }
 
-/// Reads a class. `class.json` is written only at the start and the end of grading, so the grades
-/// that have finished in between are read from their own files.
+/// Reads a class. `class.json` is written only at the start and the end of its first grading, so
+/// the grades that have finished in between are read from their own files.
 fn read_class(dir: &Path) -> Result<ClassDocument, RunDirError> {
     let mut class = read_class_file(dir)?;
     for submission in &mut class.submissions {
         let grade_dir = resolve_submission_dir(dir, submission)?;
         locate_grade(&mut submission.grade, &grade_dir)?;
 
+        let is_expected = |grade: &GradeDocument| {
+            let Some(record) = &class.record else {
+                return true;
+            };
+            record.pending.get(&submission.name) == Some(&grade.inputs_hash)
+        };
         if !submission.is_finished()
-            && let Some(grade) = read_saved_grade(dir, submission)?
+            && !is_present(&grade_dir.join(REPLACED_DIR))
+            && let Some(grade) = read_grade_file(&grade_dir)?.filter(is_expected)
         {
             submission.grade = grade;
         }
     }
     Ok(class)
+}
+
+/// Enters the progress of the regrade that is running in `dir` into its `class`. The result is only
+/// for watching, because it mixes new grades with earlier inputs.
+pub fn enter_progress(dir: &Path, class: &mut ClassDocument) {
+    for submission in &mut class.submissions {
+        if !is_present(&submission_dir(dir, submission).join(REPLACED_DIR)) {
+            continue;
+        }
+        if let Ok(Some(grade)) = read_saved_grade(dir, submission) {
+            submission.grade = grade;
+            continue;
+        }
+        submission.grade.inputs_hash.clear();
+        for item in &mut submission.grade.items {
+            item.cause = ItemCause::NotRun;
+        }
+    }
 }

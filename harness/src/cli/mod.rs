@@ -43,7 +43,9 @@ pub fn main() -> ExitCode {
     // Exits with code 2 on a usage error, and with code 0 after printing help or the version.
     let matches = output::help::get_matches(Cli::command);
     let mut cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
-    record_seed_notation(&matches);
+    if let Some((_, command)) = matches.subcommand() {
+        record_seed_notation(command);
+    }
     cli.color.apply();
     // `node` and `variant` run as programs under test. The harness records their stderr, so do not
     // write the debug log to it.
@@ -62,9 +64,8 @@ pub fn main() -> ExitCode {
 }
 
 /// Records how `--seed` was written, so that output uses the same notation.
-fn record_seed_notation(matches: &ArgMatches) {
-    if let Some((_, command)) = matches.subcommand()
-        && let Ok(Some(mut values)) = command.try_get_raw("seed")
+fn record_seed_notation(command: &ArgMatches) {
+    if let Ok(Some(mut values)) = command.try_get_raw("seed")
         && let Some(text) = values.next_back()
     {
         results::seed::set_cli_arg(&text.to_string_lossy());
@@ -163,6 +164,11 @@ fn run(cli: &mut Cli, matches: &ArgMatches) -> Result<Exit, FatalError> {
     }
     let output = output::Output::new(cli.quiet, cli.verbose);
     outputs::check(matches)?;
+    if let Command::Grade(args) = &mut cli.command
+        && let Some((_, matches)) = matches.subcommand()
+    {
+        commands::grade_recall::recall(args, matches, &output)?;
+    }
     record_outputs(&cli.command);
     let settings = &init_sandbox(&cli.command, &output)?;
     let result = match &cli.command {

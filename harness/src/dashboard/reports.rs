@@ -4,7 +4,9 @@ use std::path::{Path, PathBuf};
 
 use axum::http::StatusCode;
 use results::campaign::CampaignDir;
-use results::outcome::{CLASS_FILE, CommandOutcome, GRADE_FILE, ResultDocument, STAFF_REPORT_FILE};
+use results::outcome::{
+    CLASS_FILE, CommandOutcome, GRADE_FILE, ResultDocument, STAFF_REPORT_FILE, enter_progress,
+};
 use results::render::{
     DashboardQuery, HtmlPage, LinkBase, Navigation, comparison_page, running_campaign_page,
     running_class_page, staff_grade_page,
@@ -135,7 +137,11 @@ fn render_running(
 ) -> Result<HtmlPage, RunDirError> {
     let base = LinkBase::default();
     match &outcome.document {
-        ResultDocument::Class(class) => Ok(running_class_page(class, &base)),
+        ResultDocument::Class(class) => {
+            let mut class = class.clone();
+            enter_progress(&outcome.dir, &mut class);
+            Ok(running_class_page(&class, &base))
+        }
         ResultDocument::Campaign(campaign, records) => {
             Ok(running_campaign_page(campaign, records, &base))
         }

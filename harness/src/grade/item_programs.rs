@@ -60,11 +60,13 @@ impl GradeRequest {
             || (is_project(given, settings) && has_choices)
     }
 
-    /// Prepares the program of each item from the one that the user named.
+    /// Prepares the program of each item from the one that the user named. It `is_recognized` as an
+    /// attempt at the suite if it has a program for an item that is not graded now.
     pub(crate) async fn prepare_given(
         &mut self,
         options: &BuildOptions,
         limits: RunLimits,
+        is_recognized: bool,
         settings: &Settings,
     ) -> Result<(), PrepareError> {
         let Some(given) = self.program.clone() else {
@@ -75,7 +77,9 @@ impl GradeRequest {
             let workspace = Workspace::open_cached(&uploads, options, &[], settings).await?;
             // `--bin` alone would not reproduce a custom build.
             let source = options.build.is_none().then_some(&*given.bin);
-            return self.prepare_from(&workspace, source, options, limits).await;
+            return self
+                .prepare_from(&workspace, source, options, limits, is_recognized)
+                .await;
         }
 
         let deadline = self.deadline;
@@ -85,7 +89,7 @@ impl GradeRequest {
             let result = within(Deadline::next_turn(deadline), Box::pin(build)).await;
             result.unwrap_or_else(ItemProgram::from)
         };
-        self.assign(false, prepare).await
+        self.assign(is_recognized, prepare).await
     }
 
     /// Finds and builds the program of each item in `workspace`. If the user has the project at
@@ -96,6 +100,7 @@ impl GradeRequest {
         source: Option<&Path>,
         options: &BuildOptions,
         limits: RunLimits,
+        is_recognized: bool,
     ) -> Result<(), PrepareError> {
         let args = match &self.program {
             Some(program) => program.args.clone(),
@@ -109,7 +114,7 @@ impl GradeRequest {
             deadline: self.deadline,
         };
 
-        let is_recognized = finder.has_named_program(&self.suite);
+        let is_recognized = is_recognized || finder.has_named_program(&self.suite);
         self.assign(is_recognized, async |suite, item| {
             let (recipe, subcommand) = match finder.find(suite, item, prober).await {
                 Ok(found) => found,

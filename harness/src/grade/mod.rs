@@ -10,11 +10,13 @@
 //!
 //! - `ahead`: executes the runs of later items on other cores.
 //! - `worker`: grades each submission in a confined worker.
-//! - `regrade`: replaces an earlier grade, or some of its items.
+//! - `cells`, `resume`, `regrade`: decide which results of an earlier grade are still current.
+//! - `single`: keeps the results of one program.
 //! - `class`: grades a directory of submissions.
 //! - [`mutation`]: mutation testing of suites.
 
 mod ahead;
+mod cells;
 pub(crate) mod class;
 mod control;
 mod deadline;
@@ -26,9 +28,10 @@ mod observer;
 mod partial;
 mod points;
 mod probe;
-pub(crate) mod regrade;
+mod regrade;
 mod resume;
 mod runs;
+pub(crate) mod single;
 mod source;
 mod start;
 #[cfg(test)]
@@ -109,6 +112,12 @@ impl GradeRequest {
             requests.extend(sub_suite.with_nested());
         }
         requests
+    }
+
+    /// Leaves out all top-level items but those with these IDs.
+    fn retain_items(&mut self, ids: &[String]) {
+        self.suite.items.retain(|item| ids.contains(&item.id));
+        self.sub_suites.retain(|id, _| ids.contains(id));
     }
 
     /// Returns the programs of an item, or `None` if it needs `program` and there is none.

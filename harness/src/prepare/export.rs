@@ -26,17 +26,26 @@ pub(crate) struct Export {
 }
 
 impl Export {
-    /// Unpacks `archive` into `to`, which is replaced.
+    /// Unpacks `archive` into `to`, which is replaced. A folder that holds everything else is left
+    /// out of the paths, unless its name `is_submission`.
     ///
     /// # Errors
     ///
     /// Fails if the archive is malformed or too large, or has a bad entry outside any submission.
-    pub(crate) fn unpack(archive: &Path, to: &Path) -> io::Result<Self> {
+    pub(crate) fn unpack(
+        archive: &Path,
+        to: &Path,
+        is_submission: &dyn Fn(&str) -> bool,
+    ) -> io::Result<Self> {
         remove_tree(to)?;
+        let mut wrapper = find_wrapper(archive)?;
+        if is_submission(&wrapper.to_string_lossy()) {
+            wrapper.clear();
+        }
         let mut unpacker = Unpacker {
             stager: Stager::with_limits(to, MAX_BYTES, MAX_ENTRIES)?,
             root: to,
-            dir: to.join(find_wrapper(archive)?),
+            dir: to.join(wrapper),
             quotas: BTreeMap::new(),
             total: Quota::new(LIMIT_FACTOR as u64 * MAX_BYTES, LIMIT_FACTOR * MAX_ENTRIES),
             damage: BTreeMap::new(),
@@ -170,7 +179,7 @@ mod tests {
         }
         builder.finish().unwrap();
 
-        let export = Export::unpack(&archive, &temp.path().join("class")).unwrap();
+        let export = Export::unpack(&archive, &temp.path().join("class"), &|_| false).unwrap();
         let describe = |path: &PathBuf| {
             let name = path.file_name().unwrap().to_string_lossy();
             (

@@ -14,6 +14,7 @@
 //! - `recipe`, `python`: the build command and the command line for each language.
 //! - `workspace`, `options`, `failure`: a staged copy, its builds, and why they fail.
 //! - `kept_copy`: the archive of that copy, which a class keeps for replays.
+//! - `upload_copy`: the archive of an upload, from which a class can grade it again.
 //! - `build`: runs build commands, and caches their results.
 //! - `control`: tries a known-good program before a submission is blamed.
 //! - `test_control`: does the same for the runner and the libraries of a course's own tests.
@@ -56,6 +57,7 @@ mod test_control;
 #[cfg(test)]
 mod tests;
 mod upload;
+pub(crate) mod upload_copy;
 mod workspace;
 
 use std::path::{Path, PathBuf};
@@ -75,6 +77,7 @@ pub use error::{PrepareError, PrepareErrorKind};
 pub(crate) use export::Export;
 use language::Language;
 pub(crate) use links::{UntrustedPart, refuse_outward_link};
+pub(crate) use nesting::has_document_name;
 pub use options::BuildOptions;
 pub(crate) use pattern::PathPattern;
 use project::Project;
@@ -85,7 +88,7 @@ pub use recipe::Recipe;
 pub(crate) use roles::top_level_names;
 pub(crate) use test_control::{CourseTests, TestControl};
 pub use upload::{Upload, decode_name};
-pub(crate) use upload::{compiled_sources, hash_contents};
+pub(crate) use upload::{compiled_sources, hash_contents, is_source_name};
 pub use workspace::Workspace;
 
 /// Returns whether the user named a directory or an archive.

@@ -28,7 +28,7 @@ pub(super) fn is_document(path: &Path) -> bool {
     lookup::is_file(path) && has_document_name(path)
 }
 
-pub(super) fn has_document_name(path: &Path) -> bool {
+pub(crate) fn has_document_name(path: &Path) -> bool {
     !path.ends_with("CMakeLists.txt")
         && !path.ends_with("requirements.txt")
         && has_extension(path, &["doc", "docx", "html", "md", "pdf", "txt"])

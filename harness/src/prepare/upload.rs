@@ -1,18 +1,21 @@
 //! The files that make up a submission, before they are copied.
 
 use std::ffi::{OsStr, OsString};
+use std::io::{self, Read};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
-use results::run_dir::walk_tree;
+use results::run_dir::{open_regular_file, walk_tree};
 use sandbox::lookup;
 use serde::{Deserialize, Serialize};
 use walkdir::DirEntry;
 
-use super::is_archive;
+use super::archive::{Entry, is_archive, read_archive};
 use super::language::{Language, has_extension};
+use super::nesting::has_document_name;
+use super::stage::Quota;
 use crate::program::Settings;
-use crate::program::files::classify_walked;
+use crate::program::files::{classify_by_path, classify_walked};
 use crate::program::fingerprint::{Fingerprint, ReadBudget, Selection, hash_file};
 
 /// Maximum total size of a submission's files, after unpacking.
@@ -68,6 +71,49 @@ impl Upload {
             fingerprint.add_all_toolchains();
         }
     }
+
+    /// Returns the sum of the hashes of its files, also of those in an archive, except documents.
+    /// It depends neither on their names nor on how they are packed, and is 0 if there are none.
+    pub(crate) fn sum_contents(&self) -> io::Result<u128> {
+        let mut sum = 0_u128;
+        let mut quota = Quota::new(MAX_BYTES, MAX_ENTRIES);
+        let mut add = |name: &Path, data: &mut dyn Read| -> io::Result<()> {
+            quota.spend_entries(1)?;
+            let is_clutter = name
+                .ancestors()
+                .any(|part| classify_by_path(part).is_some());
+            if is_clutter || has_document_name(name) {
+                return Ok(());
+            }
+            let mut hasher = blake3::Hasher::new();
+            hasher.update_reader(data.take(MAX_BYTES + 1))?;
+            quota.spend_bytes(hasher.count())?;
+            let mut hash = [0; size_of::<u128>()];
+            hasher.finalize_xof().fill(&mut hash);
+            sum = sum.wrapping_add(u128::from_le_bytes(hash));
+            Ok(())
+        };
+
+        for entry in walk(self.path()) {
+            let entry = entry?;
+            if !entry.file_type().is_file() {
+                continue;
+            }
+            let name = match entry.depth() {
+                0 => Path::new(&self.name),
+                _ => entry.file_name().as_ref(),
+            };
+            if is_archive(name) {
+                read_archive(entry.path(), &mut |name, packed| match packed {
+                    Entry::File(_, data) => add(name.as_ref(), data),
+                    _ => Ok(()),
+                })?;
+            } else {
+                add(name, &mut open_regular_file(entry.path(), MAX_BYTES)?)?;
+            }
+        }
+        Ok(sum)
+    }
 }
 
 /// Returns a hash of the names and contents of the files in `uploads`. Unlike a fingerprint, it is
@@ -91,6 +137,11 @@ pub(crate) fn hash_contents(uploads: &[Upload], settings: &Settings) -> String {
         }
     }
     format!("blake3:{}", hasher.finalize())
+}
+
+/// Returns whether `name` has the extension of a programming language.
+pub(crate) fn is_source_name(name: &Path) -> bool {
+    Language::from_extension(name).is_some()
 }
 
 /// Converts a file name to a string. A name that is not UTF-8 is read as Latin-1.

@@ -100,7 +100,9 @@ pub(crate) trait Batch {
     fn on_notice(&mut self, _tag: &Self::Tag, _notice: <Self::Task as Task>::Notice) {}
 
     /// Receives the paths of the installed files that the programs of a running task have opened.
-    fn on_installed_files(&mut self, _tag: &Self::Tag, _paths: Vec<String>) {}
+    fn on_installed_files(&mut self, _tag: &Self::Tag, paths: Vec<String>) {
+        crate::program::fingerprint::installed::forward(paths);
+    }
 
     /// Is called before [`Self::on_finish`] if a disk was nearly full while a confined task ran.
     fn on_low_disk(&mut self, _tag: &Self::Tag) {}

@@ -64,8 +64,8 @@ fn canvas_gradebook_comes_back_with_the_points() {
         Not in the roster: 1 submission ... stranger_4999";
     env.assert_prints(&format!("{GRADE} --feedback pages.zip"), 1, expected);
 
-    assert_eq!(points(&env), "Lab 3 3 1 ");
-    assert_eq!(env.stdout("sed 's/,[^,]*$//' up.csv"), ROSTER);
+    assert_eq!(points(&env), "Lab 3 3 1");
+    assert_eq!(env.stdout("head -1 up.csv"), "Student,ID,Lab\n");
     env.assert_succeeds("python3 -m zipfile -e pages.zip pages");
     env.assert_succeeds("grep -q 'Lovelace, Ada' pages/lovelaceada_4101_88001_feedback.html");
     assert_eq!(
@@ -76,7 +76,7 @@ fn canvas_gradebook_comes_back_with_the_points() {
     env.write("class/núñezjosé_LATE_4102_88004_node-1.py", ECHO);
     let again = format!("{GRADE} --feedback pages.zip 2>&1");
     env.assert_prints(&again, 0, "2 grades unchanged, 1 to do");
-    assert_eq!(points(&env), "Lab 3 3 3 ");
+    assert_eq!(points(&env), "Lab 3 3 3");
 }
 
 #[test]
@@ -97,12 +97,15 @@ fn moodle_worksheet_and_feedback_also_come_from_merged_shards() {
         "for i in 1 2; do
              splitbrain grade suite.toml --all moodle --roster sheet.csv --shard $i/2 --out s/$i
          done
-         splitbrain grade --merge s/* --roster sheet.csv --gradebook up.csv --feedback pages",
+         splitbrain grade --merge s/* --gradebook up.csv --feedback pages",
     );
 
     assert_eq!(
         env.stdout("cat up.csv"),
-        worksheet.replace("Submitted,,", "Submitted,3,")
+        worksheet
+            .replace("Status,", "")
+            .replace("Submitted,,", "3,")
+            .replace("No submission,", "")
     );
     assert_eq!(
         env.stdout("cd pages && ls */*"),
@@ -152,6 +155,10 @@ fn weights_and_adjustments_run_nothing_and_outlast_a_resubmission() {
 
     env.assert_succeeds(&format!("{GRADE} --column Quiz"));
     assert_eq!(points(&env), "Quiz (501) 10.00 10 9 10");
+    env.assert_succeeds("splitbrain report graded --gradebook up.csv --column New");
+    assert_eq!(points(&env), "New 10 10 9 10");
+    env.assert_succeeds("splitbrain report graded --gradebook up.csv");
+    assert_eq!(points(&env), "Quiz (501) 10.00 10 9 10");
 }
 
 #[test]
@@ -167,11 +174,8 @@ fn mistakes_are_refused_before_anything_runs() {
     env.assert_prints(&format!("{GRADE} --overrides o.toml 2>&1"), 78, expected);
 
     env.write("up.csv", ROSTER);
-    env.assert_prints(
-        &format!("{GRADE} 2>&1"),
-        73,
-        "was not written for these results",
-    );
+    env.assert_prints(GRADE, 73, "up.csv ... a gradebook");
+    env.assert_succeeds("rm up.csv");
     let onto_roster = GRADE.replace("up.csv", "roster.csv") + " 2>&1";
     env.assert_prints(&onto_roster, 73, "the command reads this file");
 

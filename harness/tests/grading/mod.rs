@@ -12,6 +12,7 @@ pub(crate) mod homework;
 #[cfg(target_os = "linux")]
 mod isolation;
 mod kept_runs;
+mod names;
 mod one_path;
 mod repositories;
 mod shards;

@@ -191,10 +191,9 @@ fn program_that_may_need_a_setting_is_not_graded_until_it_is_named() {
     assert!(note.contains(line), "{note}");
 
     env.write("fix.toml", &format!("[flag]\n{line}\nargs = ['--mode']"));
-    env.assert_succeeds("rm -r class/variable");
     assert_eq!(
         grade_class(&env, "--item 3a --overrides fix.toml"),
-        ["echo.py, server.py"]
+        ["echo.py, server.py", "echo.py, ambiguous-program"]
     );
 }
 

@@ -6,7 +6,7 @@ use support::proc::wait_until;
 use support::require;
 use support::test_env::{ECHO_ARGS, TestEnv};
 
-use super::{GRADE_ADA, GRADE_CLASS, class_env, snapshot};
+use super::{GRADE_ADA, GRADE_CLASS, break_submission, class_env, mounts, scores, snapshot};
 
 const ECHO_NODE: &str = "--bin splitbrain -- node echo";
 
@@ -119,6 +119,66 @@ fn export_replaces_only_an_export_of_its_own_format() {
 }
 
 #[test]
+fn file_that_is_edited_or_only_resembles_an_export_is_refused() {
+    let env = require!(class_env(&["ada"]));
+    let exports = "--csv points.csv --markdown grade.md --junit grade.xml";
+    env.assert_succeeds(&format!("{GRADE_ADA} {exports}"));
+    env.assert_succeeds("sed -i 's/two/one/' points.csv grade.md grade.xml");
+    env.write("package.json", r#"{"scripts": {"tests": "node check.js"}}"#);
+    let before = snapshot(&env, ".");
+
+    for export in [
+        "--csv points.csv",
+        "--markdown grade.md",
+        "--junit grade.xml",
+        "--gradescope package.json",
+    ] {
+        env.assert_exits(&format!("{GRADE_ADA} {export}"), 73);
+
+        assert_eq!(snapshot(&env, "."), before, "{export}");
+    }
+}
+
+#[test]
+fn null_device_takes_every_export() {
+    let env = require!(class_env(&["ada"]));
+    env.write("roster.csv", "id,name\nada,A\n");
+    let flags = ["csv", "events", "gradescope", "html", "junit", "markdown"];
+    let exports = flags.map(|flag| format!("--{flag} /dev/null")).join(" ");
+
+    env.assert_succeeds(&format!("{GRADE_ADA}-alone {exports}"));
+    env.assert_succeeds(&format!(
+        "{GRADE_CLASS} {exports} --roster roster.csv --gradebook /dev/null --feedback /dev/null"
+    ));
+
+    assert_eq!(scores(&env, "graded"), ["A (ada) 3 3"]);
+}
+
+#[test]
+fn same_command_finishes_a_class_once_the_disk_has_space() {
+    let env = require!(class_env(&["ada", "bob"]));
+    require!(mounts(&env));
+    break_submission(&env, "bob");
+    let grade = "splitbrain grade suite.toml --all class -j1 --out small/out --csv small/p.csv";
+
+    for free_kb in support::sample::at_most(3, (0..400).step_by(20)) {
+        env.write(
+            "fill.sh",
+            &format!(
+                "mount -t tmpfs -o size=4m x small || exit
+                head -c $(((4096 - {free_kb}) * 1024)) /dev/zero > small/filler
+                {grade} >&2; rm small/filler; {grade} >&2; cut -d, -f1,2 small/p.csv"
+            ),
+        );
+
+        let output = env.run_shell("mkdir -p small; unshare -m sh fill.sh");
+
+        let expected = "submission,points\nada,3\nbob,0\n";
+        assert_eq!(output.stdout, expected, "{free_kb} kB: {output}");
+    }
+}
+
+#[test]
 fn export_is_replaced_whole_or_not_at_all() {
     let env = require!(env_with_run());
     env.assert_succeeds("ln -s page.html link.html");
@@ -164,6 +224,9 @@ fn new_run_keeps_the_notes_next_to_the_old_one() {
 
     env.assert_succeeds("ls run/notes.txt run/nodes/notes.txt run-shrunk/notes.txt");
     env.assert_succeeds("test ! -e run/nodes/n1.stderr.log && test -e run-shrunk/shrink.json");
+    // The old run is of another workload, so it is not an earlier attempt of the new one.
+    let old_run = env.run_json("report run/.previous/1");
+    assert_eq!(old_run["verdict"], "invalid");
 }
 
 #[test]

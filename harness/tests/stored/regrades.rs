@@ -37,21 +37,15 @@ fn files_of_the_teacher_stay() {
 fn item_of_a_class_is_updated_alone() {
     let env = require!(class_env(&["ada", "bob"]));
     env.assert_succeeds(GRADE_CLASS);
-    let other_item = snapshot(&env, "graded/submissions/bob/many");
     let grade_two = format!("{GRADE_CLASS} --item two");
     env.assert_prints(&grade_two, 0, "2 grades unchanged, 0 to do");
 
     break_submission(&env, "bob");
     add_student(&env, "cal");
-    env.assert_prints(
-        &grade_two,
-        1,
-        "The other items of 1 grade are from before a change",
-    );
+    let stale = "Other items of 1 grade are from before a change, and no longer count";
+    env.assert_prints(&grade_two, 1, stale);
 
-    assert_eq!(scores(&env, "graded"), ["ada 3 3", "bob 2 3", "cal  3"]);
-    assert_eq!(snapshot(&env, "graded/submissions/bob/many"), other_item);
-    env.assert_succeeds("grep -q '2 of 3' graded/submissions/bob/report.html");
+    assert_eq!(scores(&env, "graded"), ["ada 3 3", "bob  3", "cal  3"]);
 
     env.assert_prints(GRADE_CLASS, 1, "1 grade unchanged, 2 to do");
     assert_eq!(scores(&env, "graded"), ["ada 3 3", "bob 0 3", "cal 3 3"]);
@@ -62,18 +56,20 @@ fn item_of_one_grade_is_updated_alone() {
     let env = require!(class_env(&["ada", "bob"]));
     env.assert_succeeds(GRADE_ADA);
 
+    env.assert_prints(GRADE_ADA, 0, "Keeping 2 unchanged items");
+
+    // The result of the other item is of a program that no longer exists.
+    env.write("class/ada/courselib.py", "from operator import add\n");
+    let stale = "two UNKNOWN ... many PASS";
+    env.assert_prints(&format!("{GRADE_ADA} --item many"), 3, stale);
+
     break_submission(&env, "ada");
-    env.assert_prints(
-        &format!("{GRADE_ADA} --item many"),
-        1,
-        "FAIL: 1 of 3 points",
-    );
-    assert_eq!(scores(&env, "graded"), ["two 1 1", "many 0 2"]);
+    env.assert_exits(GRADE_ADA, 1);
 
     // The items of two programs are never mixed.
     env.assert_succeeds(&format!("{GRADE_ADA} --dir class/bob --item many"));
     assert_eq!(scores(&env, "graded"), ["many 2 2"]);
-    assert_eq!(scores(&env, "graded/.previous/1"), ["two 1 1", "many 0 2"]);
+    assert_eq!(scores(&env, "graded/.previous/1"), ["two 0 1", "many 0 2"]);
 }
 
 #[test]
@@ -104,7 +100,7 @@ fn stored_class_stays_whole_when_it_is_graded_again() {
     let before = snapshot(&env, "stored/class");
 
     env.assert_exits(
-        "splitbrain grade suite.toml --all class --out stored/class --item one",
+        "splitbrain grade suite.toml --all class --out stored/class",
         1,
     );
 
@@ -145,26 +141,13 @@ fn stopped_regrade_loses_nothing() {
         env.assert_succeeds(&format!("kill -{signal} {}", regrade.id()));
         regrade.wait().expect("failed to wait");
 
+        assert_eq!(scores(&env, "graded"), finished, "{signal}");
         if grade == GRADE_CLASS {
-            assert_eq!(scores(&env, "graded"), ["ada  3"], "{signal}");
             env.assert_prints(grade, 0, "1 grade unchanged, 0 to do");
         } else {
-            assert_eq!(scores(&env, "graded"), finished, "{signal}");
-            env.assert_succeeds(&format!("{grade} --item two"));
+            env.assert_prints(grade, 0, "Keeping 2 unchanged items");
         }
         assert_eq!(scores(&env, "graded"), finished, "{signal}");
         assert_eq!(snapshot(&env, &format!("{dir}/many")), run, "{signal}");
     }
-}
-
-#[test]
-fn grade_of_a_removed_submission_stays() {
-    let env = require!(class_env(&["ada", "bob"]));
-    env.assert_succeeds(GRADE_CLASS);
-
-    let without_bob = format!("mv class/bob .; {GRADE_CLASS}");
-    env.assert_prints(&without_bob, 0, "No longer in the class: bob");
-
-    let with_bob = format!("mv bob class; {GRADE_CLASS}");
-    env.assert_prints(&with_bob, 0, "2 grades unchanged, 0 to do");
 }

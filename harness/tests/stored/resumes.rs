@@ -72,8 +72,8 @@ fn item_that_was_left_out_stays_stale() {
     env.assert_exits(&at_home(GRADE_CLASS), 1);
 
     env.write(&library, CORRECT_LIBRARY);
-    env.assert_exits(&at_home(&format!("{GRADE_CLASS} --item two")), 1);
-    assert_eq!(scores(&env, "graded"), ["ada 1 3"]);
+    env.assert_exits(&at_home(&format!("{GRADE_CLASS} --item two")), 3);
+    assert_eq!(scores(&env, "graded"), ["ada  3"]);
 
     env.assert_succeeds(&at_home(GRADE_CLASS));
 }

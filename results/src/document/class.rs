@@ -1,22 +1,16 @@
 //! `splitbrain/class/1`: the grades of many submissions.
 
-use std::cmp::Reverse;
-use std::collections::BTreeMap;
-
 use checker::Verdict;
 use checker::formatting::format_truncated_list;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{GradeDocument, ItemCause, ItemResult, Points};
+use super::{GradeDocument, ItemCause, ItemResult, Points, Record};
 
 /// The length at which directory names are shortened. File systems allow 255 bytes.
 const MAX_DIR_NAME_BYTES: usize = 200;
 /// The number of undecided items that the note of a submission names.
 const MAX_UNDECIDED_ITEMS: usize = 4;
-/// The remedy for an adjustment whose maximum has changed.
-const CONFIRMATION: &str = "Set the points again with `--overrides FILE`. To confirm the same \
-                            number, change the `reason`.";
 
 /// The grades of all submissions, as printed by `grade --all --format json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -25,8 +19,8 @@ pub struct ClassDocument {
     pub schema: String,
     /// The name of the suite.
     pub suite: String,
-    /// A hash of the suite, the options and the location of the submissions. A later command with
-    /// the same hash continues this result.
+    /// A hash of the location of the submissions and of the shard. Without `--out`, a later command
+    /// with the same hash and suite continues this result.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub settings_hash: String,
     /// A hash of the suite, the options and the names of all submissions. Shards must agree on it.
@@ -43,6 +37,10 @@ pub struct ClassDocument {
     /// The entries of the submissions directory that belong to no submission, such as hidden files.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub ignored: Vec<String>,
+    /// The inputs that a later command may leave out. Earlier versions have stored none.
+    #[serde(default, skip_serializing)]
+    #[schemars(skip)]
+    pub record: Option<Record>,
 }
 
 /// The files of one student, and their grade.
@@ -59,6 +57,9 @@ pub struct Submission {
     /// Whether the learning management system has marked it as late.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_late: bool,
+    /// A hash of the contents of its files, without their names and without documents.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub contents_hash: String,
     /// The submission's grade. It lists every item, even if none could be run.
     pub grade: GradeDocument,
 }
@@ -83,25 +84,60 @@ impl Student {
     }
 }
 
-/// The submissions whose first failure is the same item, for the same kind of reason.
-#[derive(Debug)]
-pub struct FailureGroup<'a> {
-    /// That failure in the first submission.
-    pub example: &'a ItemResult,
-    /// The submissions, sorted by name.
-    pub submissions: Vec<&'a Submission>,
-    /// The IDs of the items that all of them failed.
-    pub items: Vec<&'a str>,
-}
-
 impl ClassDocument {
     /// The value of the `schema` field.
     pub const SCHEMA: &'static str = "splitbrain/class/1";
+
+    /// Creates a class without submissions.
+    #[must_use]
+    pub fn new(suite: String) -> Self {
+        Self {
+            schema: Self::SCHEMA.to_owned(),
+            suite,
+            settings_hash: String::new(),
+            plan_hash: String::new(),
+            other_shards: Vec::new(),
+            submissions: Vec::new(),
+            gradebooks: Vec::new(),
+            ignored: Vec::new(),
+            record: None,
+        }
+    }
 
     /// Returns the combined verdict of all submissions.
     #[must_use]
     pub fn verdict(&self) -> Verdict {
         Verdict::merge(self.submitted().map(Submission::verdict))
+    }
+
+    /// Returns the title of the suite.
+    #[must_use]
+    pub fn title(&self) -> &str {
+        let first = self.submissions.first();
+        first.map_or("", |submission| &submission.grade.title)
+    }
+
+    /// Returns the highest possible score.
+    #[must_use]
+    pub fn max_points(&self) -> u32 {
+        let first = self.submissions.first();
+        first.map_or(0, |submission| submission.grade.max_points)
+    }
+
+    /// Returns the IDs of the suite's items that `--item` has always left out.
+    #[must_use]
+    pub fn omitted_items(&self) -> &[String] {
+        let record = self.record.as_ref();
+        record.map_or(&[], |record| &record.omitted_items)
+    }
+
+    /// Returns the rows that may reach a student: every item of the suite has a current result, and
+    /// nothing waits for the teacher or the machine.
+    pub fn current_submissions(&self) -> impl Iterator<Item = &Submission> {
+        let has_all_items = self.omitted_items().is_empty();
+        self.submissions
+            .iter()
+            .filter(move |row| has_all_items && row.is_finished() && !row.grade.is_incomplete())
     }
 
     /// Returns the IDs of the suite's top-level items.
@@ -134,7 +170,7 @@ impl ClassDocument {
     }
 
     /// Returns the rows of the students who have handed something in.
-    fn submitted(&self) -> impl Iterator<Item = &Submission> + Clone {
+    pub(super) fn submitted(&self) -> impl Iterator<Item = &Submission> + Clone {
         self.submissions
             .iter()
             .filter(|submission| !submission.is_missing())
@@ -212,58 +248,6 @@ impl ClassDocument {
             notes.push(format!("Ignored: {}.", self.ignored.join(", ")));
         }
         notes
-    }
-
-    /// Groups the graded submissions by their first failure, largest group first. Suites start with
-    /// their most specific items, and later failures are often consequences.
-    #[must_use]
-    pub fn failure_groups(&self) -> Vec<FailureGroup<'_>> {
-        let mut by_mistake = BTreeMap::new();
-        for submission in self.graded() {
-            let Some(example) = submission.first_failed_item() else {
-                continue;
-            };
-            let items = submission.grade.items.iter();
-            let mut items = Vec::from_iter(items.filter(|item| item.verdict == Verdict::Invalid));
-            let first_cause = first_failure(&items).map(|item| &item.cause);
-            items.retain(|item| Some(&item.cause) == first_cause);
-            let failed = Vec::from_iter(items.iter().map(|item| item.id.as_str()));
-
-            let mistake = (failed.first().copied(), example.failure_title());
-            let group = by_mistake.entry(mistake).or_insert_with(|| FailureGroup {
-                example,
-                submissions: Vec::new(),
-                items: failed.clone(),
-            });
-            group.submissions.push(submission);
-            group.items.retain(|id| failed.contains(id));
-        }
-
-        let mut groups: Vec<FailureGroup<'_>> = by_mistake.into_values().collect();
-        groups.sort_by_key(|group| (Reverse(group.submissions.len()), &group.submissions[0].name));
-        groups
-    }
-
-    /// Groups the submissions that have undecided items by what the teacher can do about it.
-    pub(crate) fn undecided_by_remedy(&self) -> BTreeMap<&'static str, Vec<&Submission>> {
-        let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for submission in self.submitted() {
-            if submission.grade.awaits_confirmation() {
-                continue;
-            }
-            if let Some(item) = submission.grade.undecided_items().first() {
-                groups
-                    .entry(item.cause.remedy())
-                    .or_default()
-                    .push(submission);
-            }
-        }
-        for submission in &self.submissions {
-            if submission.grade.awaits_confirmation() {
-                groups.entry(CONFIRMATION).or_default().push(submission);
-            }
-        }
-        groups
     }
 }
 
@@ -380,13 +364,13 @@ impl Submission {
         Some(format!("items {ids} not graded. Item {id}: {note}"))
     }
 
-    fn first_failed_item(&self) -> Option<&ItemResult> {
+    pub(super) fn first_failed_item(&self) -> Option<&ItemResult> {
         first_failure(&self.grade.leaves())
     }
 }
 
 /// Returns the first failed item. One that was not attempted counts only if no other has failed.
-fn first_failure<'a>(items: &[&'a ItemResult]) -> Option<&'a ItemResult> {
+pub(super) fn first_failure<'a>(items: &[&'a ItemResult]) -> Option<&'a ItemResult> {
     let failed = items.iter().filter(|item| item.verdict == Verdict::Invalid);
     failed
         .min_by_key(|item| item.cause == ItemCause::NotAttempted)
@@ -412,6 +396,7 @@ mod tests {
                 merged: Vec::new(),
                 students: Vec::new(),
                 is_late: false,
+                contents_hash: String::new(),
                 grade: GradeDocument::new("suite", "", &[], items),
             };
             submission.first_failure()

@@ -44,8 +44,7 @@ pub struct GradeDocument {
     /// Whether grading was interrupted by Ctrl-C or SIGTERM.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub interrupted: bool,
-    /// With `grade --all`, a hash of the submission's files, the suite and the options. The
-    /// submission is graded again only if it changes.
+    /// With `grade --all`, a hash of the submission's files, the items and the options.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub inputs_hash: String,
     /// The run that showed that the program fails to start, if it does. In that case, no items were
@@ -96,6 +95,12 @@ impl GradeDocument {
             let own = self.items.iter().find(|item| item.id == other.id);
             items.push(own.unwrap_or(other).clone());
         }
+        self.with_items(items)
+    }
+
+    /// Returns this grade with other items, and with their totals.
+    #[must_use]
+    pub fn with_items(self, items: Vec<ItemResult>) -> Self {
         let has_started = items.iter().any(|item| item.verdict != Verdict::Invalid);
         let totals = Self::new("", "", &[], items);
         Self {
@@ -108,12 +113,24 @@ impl GradeDocument {
         }
     }
 
+    /// Returns whether `other` has the same results for the same inputs, so that one page serves
+    /// both. Their paths may differ.
+    #[must_use]
+    pub fn has_same_results(&self, other: &Self) -> bool {
+        let is_same_item = |(own, other): (&ItemResult, &ItemResult)| {
+            (&own.id, own.verdict, &own.cause) == (&other.id, other.verdict, &other.cause)
+                && (own.points, own.max_points) == (other.points, other.max_points)
+        };
+        (&self.inputs_hash, &self.adjustment) == (&other.inputs_hash, &other.adjustment)
+            && (&self.bin, &self.title, &self.rules) == (&other.bin, &other.title, &other.rules)
+            && self.items.len() == other.items.len()
+            && self.items.iter().zip(&other.items).all(is_same_item)
+    }
+
     /// Returns whether an item of a class is still waiting to be graded.
     #[must_use]
     pub fn has_pending_items(&self) -> bool {
-        self.items
-            .iter()
-            .any(|item| item.cause == ItemCause::NotRun)
+        self.items.iter().any(ItemResult::is_pending)
     }
 
     /// Returns the items, with each nested suite replaced by its leaf items.

@@ -131,6 +131,12 @@ impl ItemResult {
             .any(|item| item.cause.is_worth_retrying())
     }
 
+    /// Returns whether the item has no current result.
+    #[must_use]
+    pub fn is_pending(&self) -> bool {
+        self.cause == ItemCause::NotRun
+    }
+
     /// Returns the leaf items of a nested suite, or just this item if it has no children.
     #[must_use]
     pub fn leaves(&self) -> Vec<&Self> {
@@ -176,7 +182,8 @@ impl ItemResult {
     }
 
     /// Returns whether a failed item got as far as running the program.
-    pub(crate) fn has_run(&self) -> bool {
+    #[must_use]
+    pub fn has_run(&self) -> bool {
         !self.runs.is_empty() || !self.kind.is_empty()
     }
 

@@ -33,7 +33,8 @@ pub enum ItemCause {
     WrongLayout,
     /// The build reached its CPU time limit or disk limit.
     BuildLimit,
-    /// Grading was interrupted, `--item` has left the item out, or its shard is missing.
+    /// The item has no current result. Grading was interrupted, `--item` has left it out, or its
+    /// files or its shard are missing.
     NotRun,
     /// A label that only groups equal failures, such as the location of a crash.
     #[strum(default, transparent)]
@@ -84,7 +85,8 @@ impl ItemCause {
                 "Repair the files or ask for a new submission, and run the same command again."
             }
             Self::NotRun => {
-                "Run the same command again, with all items, or merge the missing shard."
+                "Run the command again, with all items and with these files, or merge the missing \
+                 shard."
             }
             Self::None | Self::NotAttempted | Self::NotSubmitted | Self::Other(_) => {
                 "The submission's page shows what happened. Undecided items earn no points, unless \

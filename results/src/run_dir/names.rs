@@ -11,7 +11,11 @@ pub const PROGRAMS_ARCHIVE: &str = "programs.tar.gz";
 pub const CLASS_FILE: &str = "class.json";
 /// The name of the subdirectory of a class result that contains one directory per submission.
 pub const SUBMISSIONS_DIR: &str = "submissions";
-/// The directory in the results into which an archive of the whole class is unpacked.
+/// The name of the subdirectory of a class result with a copy of each submitted file or folder.
+pub const UPLOADS_DIR: &str = "uploads";
+/// The end of the name of such a copy.
+pub const UPLOAD_SUFFIX: &str = ".upload.tar.gz";
+/// The directory in the results into which those copies, or an archive of the class, are unpacked.
 pub const EXPORT_DIR: &str = ".export";
 
 /// The name of the file that holds the campaign's manifest.

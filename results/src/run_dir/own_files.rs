@@ -13,7 +13,7 @@ use super::link::link_or_copy;
 use super::names::{
     CAMPAIGN_FILE, CHANGES_FILE, CLASS_FILE, EXPORT_DIR, GRADE_FILE, INPUTS_FILE, MANIFEST_FILE,
     PREVIOUS_DIR, PROGRAMS_ARCHIVE, RECORDS_FILE, REPLACED_DIR, REPLACED_DRAFT_DIR,
-    STAFF_REPORT_FILE,
+    STAFF_REPORT_FILE, UPLOAD_SUFFIX,
 };
 use super::{
     CANDIDATE_DIR, ENVIRONMENT_FILE, HISTORY_FILE, JOURNAL_FILE, NODES_DIR, PLAN_FILE,
@@ -60,9 +60,11 @@ const CAMPAIGN_FILES: &[&str] = &[
     REPORT_FILE,
 ];
 
-/// The endings of the files in which a run or a transcript keeps the output of its programs.
-const OUTPUT_SUFFIXES: [&str; 7] = [
+/// The endings of the files in which a run or a transcript keeps the output of its programs, and
+/// a class its uploads.
+const OUTPUT_SUFFIXES: [&str; 8] = [
     SAVED_SUFFIX,
+    UPLOAD_SUFFIX,
     ".disk.log",
     ".disk.times",
     ".stderr.log",

@@ -386,7 +386,10 @@ fn read_batch(dir: &Path, path: &str, marker: &BatchMarker) -> (IndexedBatch, Ve
             runs = campaign_runs(path, &records, marker.version.time_ms);
             progress = Progress::of_campaign(&records);
         }
-        Ok(ResultDocument::Class(class)) => {
+        Ok(ResultDocument::Class(mut class)) => {
+            if marker.is_running {
+                crate::outcome::enter_progress(dir, &mut class);
+            }
             progress = Progress::of_class(&class);
             describe_class(&mut batch, class);
         }

@@ -1,6 +1,6 @@
 //! `inputs.json`: what a grade, a class or a campaign was made from.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
@@ -19,12 +19,22 @@ pub struct Inputs {
     /// The paths and the arguments with which a single `grade` has named its programs.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub programs: Vec<String>,
-    /// The fingerprint of the inputs that all submissions of a class share.
+    /// The fingerprint of the options and variables that all items share.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub shared: String,
-    /// The fingerprint of all inputs of each item of a submission, as of the time it was graded.
+    /// The fingerprint of the program: its files, its own options and its build tools.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub program: String,
+    /// The fingerprint of each item, with the files that it names.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub items: BTreeMap<String, String>,
+    /// The flags with which the user has allowed the builds more than they get by default.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub consents: BTreeSet<String>,
+    /// The IDs of the items that a single `grade` has always left out. Earlier versions have stored
+    /// none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub omitted_items: Option<Vec<String>>,
     /// The fingerprint of each installed file that the programs have read, or have looked for.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub installed: BTreeMap<String, String>,
@@ -41,6 +51,13 @@ impl Inputs {
             Err(error) if error.exit_code() != Exit::Io => Ok(Self::default()),
             result => result,
         }
+    }
+
+    /// Returns one hash of the fingerprints of a grade.
+    #[must_use]
+    pub fn hash(&self) -> String {
+        let parts = format!("{:?}", (&self.shared, &self.program, &self.items));
+        format!("blake3:{}", blake3::hash(parts.as_bytes()))
     }
 
     /// Atomically writes the inputs of the result in `dir`.

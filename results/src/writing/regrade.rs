@@ -3,12 +3,16 @@
 //! Verdicts and pages contain their own paths, so a new grade is written in place. Until it is
 //! complete, [`REPLACED_DIR`] has hard links to the old files, and a directory for each item that
 //! is being graded. That is enough to undo a regrade that was killed at any point.
+//!
+//! [`GRADE_FILE`] is the first file to go and the last to come, so it proves that all are there.
 
 use std::path::Path;
 use std::{fs, io};
 
-use crate::run_dir::names::{REPLACED_DIR, REPLACED_DRAFT_DIR};
-use crate::run_dir::{OwnFiles, RunDirError, link_tree, list, remove_if_empty, remove_tree};
+use crate::run_dir::names::{GRADE_FILE, REPLACED_DIR, REPLACED_DRAFT_DIR};
+use crate::run_dir::{
+    OwnFiles, RunDirError, is_present, link_tree, list, remove_if_empty, remove_tree,
+};
 
 /// A handle to the directory of a grade.
 #[derive(Debug, Clone, Copy)]
@@ -28,9 +32,16 @@ impl Regrade<'_> {
             }
 
             fs::rename(draft, self.0.join(REPLACED_DIR))?;
+            remove_tree(&self.0.join(GRADE_FILE))?;
             own.remove()
         };
         begin().map_err(RunDirError::write(self.0))
+    }
+
+    /// Returns whether a regrade has begun, and has been neither committed nor rolled back.
+    #[must_use]
+    pub fn is_open(self) -> bool {
+        is_present(&self.0.join(REPLACED_DIR))
     }
 
     /// Deletes what was set aside. The new grade must be complete.
@@ -49,14 +60,20 @@ impl Regrade<'_> {
                 Err(error) => return Err(error),
             }
 
+            let mut entries = list(&backup)?;
+            entries.sort_by_key(|entry| entry.file_name() == GRADE_FILE);
             let mut ids = Vec::new();
-            for entry in list(&backup)? {
+            for entry in &entries {
                 if entry.file_type()?.is_dir() {
                     ids.push(entry.file_name().to_string_lossy().into_owned());
                 }
             }
+
+            remove_tree(&self.0.join(GRADE_FILE))?;
             OwnFiles::of_items(self.0, &ids)?.remove()?;
-            link_tree(&backup, self.0)?;
+            for entry in entries {
+                link_tree(&entry.path(), &self.0.join(entry.file_name()))?;
+            }
             for id in ids {
                 remove_if_empty(&self.0.join(id))?;
             }

@@ -5,27 +5,28 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use results::document::GradeDocument;
 use results::outcome::{CommandOutcome, ResultDocument};
 use results::quote::shell_quote;
 use results::run_dir::ResultKind;
-use results::{Exit, RunDir, render};
-use serde_json::json;
+use results::{Exit, RunDir};
 use workloads::options::duration::Seconds;
 use workloads::random::Seed;
 use workloads::suite::Suite;
 
-use super::campaign::resolve_shard;
+use super::grade_class;
 use super::grade_lms::LmsArgs;
 use super::grade_progress::LiveGrade;
-use crate::cli::flags::format::Format;
+use super::grade_recall::{Recalled, forgettable_names};
 use crate::cli::flags::program_args::ProgramArgs;
+use crate::cli::flags::report_flags::print_outcome;
 use crate::cli::flags::strictness::Strictness;
 use crate::cli::output::Output;
 use crate::cli::suite::{self, SuiteSelection};
 use crate::cli::{FatalError, scenario};
-use crate::grade::class::{ClassGrader, ClassRequest, SubmissionPlan, merge};
+use crate::grade::class::{StudentTable, merge};
 use crate::grade::layout::SubmissionLayout;
-use crate::grade::regrade::GradeDir;
+use crate::grade::single::{GradeDir, SingleRequest};
 use crate::grade::worker::{GivenProgram, GradeTask, given_access, grade_all, submission_access};
 use crate::grade::{Deadline, GradeTarget, SuiteSource, most_relevant_run, unprepared_grade};
 use crate::prepare::{BuildOptions, PrepareError, is_project};
@@ -34,12 +35,8 @@ use crate::program::{Program, Settings};
 use crate::run::store::{DEFAULT_STORE_DIR, claim_dir, result_dir};
 use crate::workers::Executor;
 
-/// The next step for submissions whose program was not found.
-const OVERRIDES_HINT: &str =
-    "To choose the program or the build command of one submission, use --overrides FILE.";
-
 /// The arguments that have no meaning with `--merge`.
-const GRADING_ARGS: [&str; 17] = [
+const GRADING_ARGS: [&str; 18] = [
     "suite",
     "item",
     "dir",
@@ -48,6 +45,7 @@ const GRADING_ARGS: [&str; 17] = [
     "shard",
     "dry_run",
     "overrides",
+    "forget",
     "bin",
     "args",
     "seed",
@@ -66,7 +64,7 @@ pub(crate) struct GradeArgs {
     ///
     /// You can also pass a workload name or workload file.
     #[arg(required_unless_present = "merge")]
-    suite: Option<String>,
+    pub(super) suite: Option<String>,
 
     /// A program without `--bin`, which is refused with a hint.
     #[arg(hide = true)]
@@ -74,7 +72,7 @@ pub(crate) struct GradeArgs {
 
     /// Run only this item (repeatable).
     ///
-    /// If the result directory already has a grade, its other items stay.
+    /// If the result directory already has a grade, its other items stay while they are current.
     #[arg(long, value_name = "ID")]
     pub(crate) item: Vec<String>,
 
@@ -87,8 +85,8 @@ pub(crate) struct GradeArgs {
 
     /// Grade each file, folder or archive in DIR as one submission.
     ///
-    /// DIR can also be an archive from a learning management system. Run the same command again to
-    /// resume, or to regrade the submissions that changed.
+    /// DIR can also be an archive from a learning management system. A later command adds to the
+    /// class in --out, keeps the inputs that it leaves out, and runs only what has changed.
     #[arg(long, value_name = "DIR", group = "class", conflicts_with_all = ["bin", "dir"])]
     pub(crate) all: Option<PathBuf>,
 
@@ -102,7 +100,7 @@ pub(crate) struct GradeArgs {
     /// `auto` reads the shard from the environment variables of a CI system or job scheduler.
     /// Combine the shards with --merge.
     #[arg(long, value_name = "I/N", requires = "all")]
-    shard: Option<String>,
+    pub(super) shard: Option<String>,
 
     /// Combine the results of shards instead of grading.
     ///
@@ -118,6 +116,26 @@ pub(crate) struct GradeArgs {
     /// With --all: a TOML file with the `program`, `build`, `args` or `points` of some submissions.
     #[arg(long, value_name = "FILE", requires = "all")]
     pub(crate) overrides: Option<PathBuf>,
+
+    /// With --all: match the submissions with the students in this CSV file.
+    ///
+    /// It is the gradebook that Canvas or Blackboard exports, Moodle's grading worksheet, or a
+    /// table with the columns `id` and `name`.
+    #[arg(long, value_name = "FILE", requires = "class")]
+    pub(super) roster: Option<PathBuf>,
+
+    /// With --all: drop a remembered flag, such as `lenient` or `roster` (repeatable).
+    #[arg(
+        long,
+        value_name = "FLAG",
+        requires = "all",
+        hide_possible_values = true
+    )]
+    #[arg(value_parser = forgettable_names())]
+    pub(super) forget: Vec<String>,
+
+    #[arg(skip)]
+    pub(super) recalled: Option<Recalled>,
 
     #[command(flatten)]
     pub(crate) lms: LmsArgs,
@@ -213,13 +231,11 @@ pub(crate) fn run(
     output: &Output,
     settings: &Settings,
 ) -> Result<Exit, FatalError> {
-    let table = args.lms.read_roster()?;
+    let table = args.roster.as_deref().map(StudentTable::read).transpose()?;
     let Some(name) = args.suite.clone() else {
-        let (dir, class, _lock) = merge(&args.merge, args.program.out.clone(), output)?;
-        let gradebook = args.lms.to_merged_gradebook(table.as_ref(), &class)?;
-        return args
-            .lms
-            .publish((dir, class), gradebook, &args.program, output, settings);
+        let out = args.program.out.clone();
+        let (dir, class, _lock) = merge(&args.merge, out, table.as_ref(), output)?;
+        return grade_class::publish(args, dir, class, output, settings);
     };
 
     if let Some(program) = &args.stray_program {
@@ -257,35 +273,13 @@ pub(crate) fn run(
             .deadline
             .map(|length_s| Deadline::after(Duration::from_secs(length_s.into()))),
     };
-    let Some(submissions) = &args.all else {
+    let Some((submissions, recalled)) = args.all.clone().zip(args.recalled.clone()) else {
+        args.lms.refuse()?;
         return grade_program(args, source, &suite, target, output, settings);
     };
-
-    let mut teacher_files = args.program.reports.files();
-    teacher_files.extend(args.lms.outputs());
-    teacher_files.extend(args.overrides.iter().chain(&args.lms.roster).cloned());
-    let request = ClassRequest {
-        submissions: submissions.clone(),
-        gradebook: args
-            .lms
-            .to_gradebook(table.as_ref(), [&suite.title, &suite.name])?,
-        table,
-        source,
-        suite,
-        target,
-        limits: args.program.limits.clone(),
-        shard: resolve_shard(args.shard.as_deref(), output)?,
-        args: args.program.args.clone(),
-        overrides: args.overrides.clone(),
-        out: args.program.out.clone(),
-        teacher_files,
-    };
-
-    if args.dry_run {
-        print_class_plan(&request.dry_run(settings)?, args.program.format, output)
-    } else {
-        grade_class(args, &request, output, settings)
-    }
+    let request =
+        grade_class::to_request(args, submissions, recalled, source, suite, target, table);
+    grade_class::run(args, &request, output, settings)
 }
 
 /// Grades the programs of `--bin` and `--dir`.
@@ -303,7 +297,6 @@ fn grade_program(
         out,
         reports,
         limits,
-        format,
         ..
     } = &args.program;
     let dir = result_dir(out.clone(), &format!("grade-{}", suite.name), target.seed)?;
@@ -312,24 +305,43 @@ fn grade_program(
     reports.create_event_log()?;
     let mut executor = Executor::new(limits.to_run_limits(), args.jobs, *output, settings)?;
     let mut live = LiveGrade::start(suite, reports, output)?;
-    let grade_dir = GradeDir::begin(&dir, &source, suite, &target, output, settings)?;
-    let document = match access {
+    let request = SingleRequest {
+        source: &source,
+        suite,
+        target: &target,
+        subject: &subject,
+        limits: limits.to_run_limits(),
+        // A program that is refused is not read either.
+        is_continued: out.is_some() && access.is_ok(),
+        outputs: reports.files(),
+    };
+    let grade_dir = GradeDir::begin(&dir, &request, output, settings)?;
+    live.keep(&grade_dir.grade.items, &grade_dir.ids);
+
+    let (document, installed_paths) = match access {
+        Ok(_) if grade_dir.ids.is_empty() => {
+            let replay = source.command(&target, settings);
+            (
+                GradeDocument {
+                    replay,
+                    ..grade_dir.grade.clone()
+                },
+                Vec::new(),
+            )
+        }
         Ok(mut access) => {
             access.hidden.extend(reports.files());
             access.hidden.extend(reports.gradescope_metadata());
             access.writable.push(dir.clone());
-            let jobs = if args.can_run_items_at_once(&target, output, settings) {
-                executor.max_workers
-            } else {
-                1
-            };
+            let has_jobs = args.can_run_items_at_once(&target, output, settings);
             let task = GradeTask {
-                jobs,
+                jobs: if has_jobs { executor.max_workers } else { 1 },
                 suite: source,
                 target,
                 subject,
                 dir: dir.clone(),
-                all_items: grade_dir.all_items.clone(),
+                ids: grade_dir.ids.clone(),
+                all_items: grade_dir.grade.items.clone(),
                 trust: args.trust(),
                 is_watched: output.progress || output.verbose,
                 steps: BTreeMap::new(),
@@ -339,23 +351,43 @@ fn grade_program(
             grade_all(vec![task], suite, &dir, &mut live, &mut executor)?;
             live.finish()
         }
-        Err(error) => unprepared_grade(suite, &error).with_other_items(&grade_dir.all_items),
+        Err(error) => {
+            let grade = unprepared_grade(suite, &error);
+            (grade.with_other_items(&grade_dir.grade.items), Vec::new())
+        }
     };
 
-    if let Some(run) = most_relevant_run(&document)
-        && out.is_none()
-    {
+    let is_interrupted = document.interrupted || executor.signal_exit().is_some();
+    let keeps_earlier = grade_dir.keeps_earlier(is_interrupted);
+    let exit = publish_grade(args, &dir, &document, keeps_earlier, output, settings);
+    grade_dir.finish(&document, installed_paths, is_interrupted, output)?;
+    Ok(executor.signal_exit().unwrap_or(exit?))
+}
+
+/// Prints `grade`. Saves it in `dir` and writes its exports, unless that `keeps_earlier`.
+fn publish_grade(
+    args: &GradeArgs,
+    dir: &Path,
+    grade: &GradeDocument,
+    keeps_earlier: bool,
+    output: &Output,
+    settings: &Settings,
+) -> Result<Exit, FatalError> {
+    let program = &args.program;
+    if let Some(run) = most_relevant_run(grade).filter(|_| program.out.is_none()) {
         RunDir::update_latest_link(Path::new(DEFAULT_STORE_DIR), Path::new(&run.run_dir));
     }
 
-    let is_interrupted = document.interrupted || executor.signal_exit().is_some();
     let outcome = CommandOutcome {
-        dir: dir.clone(),
-        document: ResultDocument::Grade(document),
+        dir: dir.to_owned(),
+        document: ResultDocument::Grade(grade.clone()),
     };
-    let exit = reports.print_and_publish(&outcome, *format, output, settings);
-    grade_dir.finish(is_interrupted, output)?;
-    Ok(executor.signal_exit().unwrap_or(exit?))
+    if keeps_earlier {
+        return print_outcome(&outcome, program.format, output);
+    }
+    program
+        .reports
+        .print_and_publish(&outcome, program.format, output, settings)
 }
 
 /// Validates `--bin` and `--dir`. Returns what they name, and the paths that its worker may use.
@@ -391,54 +423,4 @@ fn choose_subject(
     layout.validate(&target.build, &args)?;
     let access = submission_access(&template, &target.build, &path, &args, settings);
     Ok((GivenProgram::Submission { path, layout, args }, access))
-}
-
-fn grade_class(
-    args: &GradeArgs,
-    request: &ClassRequest<SuiteSelection>,
-    output: &Output,
-    settings: &Settings,
-) -> Result<Exit, FatalError> {
-    let ProgramArgs {
-        reports, limits, ..
-    } = &args.program;
-    let mut grader = ClassGrader::open(request, output, settings)?;
-    reports.create_event_log()?;
-    // In real time, submissions would compete for the CPUs and for fixed ports.
-    let default_jobs = (!request.target.clock.is_virtual()).then_some(1);
-    let jobs = args.jobs.or(default_jobs);
-    let mut executor = Executor::new(limits.to_run_limits(), jobs, *output, settings)?;
-    grader.grade(
-        &|kind, event| reports.log_event(kind, &event),
-        &mut executor,
-    )?;
-
-    let result = (grader.dir, grader.class);
-    let gradebook = request.gradebook.clone();
-    let exit = args
-        .lms
-        .publish(result, gradebook, &args.program, output, settings)?;
-    Ok(executor.signal_exit().unwrap_or(exit))
-}
-
-fn print_class_plan(
-    plans: &[SubmissionPlan],
-    format: Format,
-    output: &Output,
-) -> Result<Exit, FatalError> {
-    let text = match format {
-        Format::Json => {
-            render::to_json(&json!({"schema": "splitbrain/class-plan/1", "submissions": plans}))?
-        }
-        Format::Human => {
-            let rows: Vec<_> = plans.iter().map(SubmissionPlan::to_row).collect();
-            output.render_table(&["submission", "program", "build", "command"], &rows)
-        }
-    };
-    output.print(&text)?;
-
-    if plans.iter().any(|plan| plan.error.is_some()) {
-        output.info(OVERRIDES_HINT);
-    }
-    Ok(Exit::Valid)
 }

@@ -1,47 +1,37 @@
-//! The flags of `grade` that exchange files with a learning management system.
+//! The flags that write the files for a learning management system, shared by `grade` and `report`.
 
 use std::path::PathBuf;
 
-use checker::formatting::pluralize;
+use checker::formatting::{format_list, pluralize};
 use clap::Args;
-use results::Exit;
-use results::document::ClassDocument;
-use results::outcome::{CommandOutcome, ResultDocument, write_class_file};
+use results::outcome::{CommandOutcome, ResultDocument};
 use results::writing::Export;
 
 use crate::cli::FatalError;
-use crate::cli::flags::program_args::ProgramArgs;
 use crate::cli::output::Output;
-use crate::grade::class::{Gradebook, StudentTable, write_feedback};
+use crate::grade::class::{Gradebook, write_feedback};
 use crate::program::Settings;
 use crate::program::fingerprint::record_output;
 
-/// The roster that comes from the system, and the files that go back to it.
+/// The files of a class that go back to the system.
 #[derive(Debug, Args)]
 pub(crate) struct LmsArgs {
-    /// With --all: match the submissions with the students in this CSV file, by their IDs.
+    /// For a class with a roster: write the points as a table that its system imports.
     ///
-    /// It is the gradebook that Canvas exports, Moodle's grading worksheet, or a table with the
-    /// columns `id` and `name`.
-    #[arg(long, value_name = "FILE", requires = "class")]
-    pub(super) roster: Option<PathBuf>,
-
-    /// Write the table of --roster with the points filled in, ready to import.
-    ///
-    /// The cell of a student who has not submitted, or has an undecided item, stays as it is.
-    #[arg(long, value_name = "FILE", requires = "roster")]
-    gradebook: Option<PathBuf>,
+    /// A student who has not submitted, or has an undecided item, gets no points.
+    #[arg(long, value_name = "FILE")]
+    pub(super) gradebook: Option<PathBuf>,
 
     /// The column of --gradebook for the points [default: the title of the suite]
     ///
-    /// It is added if the table does not have it. Otherwise the points are scaled to its maximum.
+    /// It is added if the roster does not have it. Otherwise the points are scaled to its maximum.
     #[arg(long, value_name = "TITLE", requires = "gradebook")]
-    column: Option<String>,
+    pub(super) column: Option<String>,
 
-    /// With --all: write each student's page into this directory or `.zip` file.
+    /// For a class: write each student's page into this directory or `.zip` file.
     ///
     /// If the submissions are from Canvas or Moodle, it can be uploaded there.
-    #[arg(long, value_name = "PATH", requires = "class")]
+    #[arg(long, value_name = "PATH")]
     feedback: Option<PathBuf>,
 }
 
@@ -55,69 +45,52 @@ impl LmsArgs {
             .collect()
     }
 
-    pub(super) fn read_roster(&self) -> Result<Option<StudentTable>, FatalError> {
-        self.roster.as_deref().map(StudentTable::read).transpose()
-    }
-
-    /// Returns the gradebook, if one is wanted. `suite_titles` are the title and the name.
-    pub(super) fn to_gradebook(
-        &self,
-        table: Option<&StudentTable>,
-        suite_titles: [&str; 2],
-    ) -> Result<Option<Gradebook>, FatalError> {
-        let Some((path, table)) = self.gradebook.as_ref().zip(table) else {
-            return Ok(None);
+    /// Returns a usage error if any of the flags is given. Call this for a result that is no class.
+    pub(super) fn refuse(&self) -> Result<(), FatalError> {
+        let flag = match (&self.gradebook, &self.feedback) {
+            (Some(_), _) => "--gradebook",
+            (None, Some(_)) => "--feedback",
+            (None, None) => return Ok(()),
         };
-        Gradebook::new(path, table.clone(), self.column.as_deref(), suite_titles).map(Some)
+        Err(FatalError::ignored_flag(
+            flag,
+            "only the results of `grade --all` have students",
+        ))
     }
 
-    /// Returns the gradebook for shards that have been merged into `class`.
-    pub(super) fn to_merged_gradebook(
+    /// Writes the requested files for the class in `outcome`.
+    pub(super) fn write(
         &self,
-        table: Option<&StudentTable>,
-        class: &ClassDocument,
-    ) -> Result<Option<Gradebook>, FatalError> {
-        if table.is_some() && !class.has_roster() {
-            let reason = "the shards were graded without it";
-            return Err(FatalError::ignored_flag("--roster", reason));
-        }
-        let title = &class.submissions[0].grade.title;
-        self.to_gradebook(table, [title, &class.suite])
-    }
-
-    /// Saves `class` in `dir`, prints its table, and writes all exports. The table and the reports
-    /// appear even if the class cannot be saved.
-    pub(super) fn publish(
-        &self,
-        (dir, class): (PathBuf, ClassDocument),
-        gradebook: Option<Gradebook>,
-        program: &ProgramArgs,
+        outcome: &CommandOutcome,
         output: &Output,
         settings: &Settings,
-    ) -> Result<Exit, FatalError> {
-        let filled = gradebook
-            .map(|gradebook| gradebook.fill(&class))
-            .transpose()?;
-        let save_result = write_class_file(&dir, &class);
-        let outcome = CommandOutcome {
-            dir,
-            document: ResultDocument::Class(class),
+    ) -> Result<(), FatalError> {
+        let ResultDocument::Class(class) = &outcome.document else {
+            return self.refuse();
         };
-        let reports = &program.reports;
-        let exit = reports.print_and_publish(&outcome, program.format, output, settings)?;
 
-        if let Some((filled, path)) = filled.zip(self.gradebook.as_ref()) {
+        if let Some(path) = &self.gradebook {
+            let titles = [class.title(), &class.suite];
+            let gradebook =
+                Gradebook::of_record(class.record.as_ref(), self.column.as_deref(), titles)?;
+            let filled = gradebook.fill(class)?;
             Export::Gradebook.write(path, &filled.bytes)?;
             record_output(path);
-            output.info(&filled.summary);
+            output.info(&format!("{} {}", path.display(), filled.summary));
         }
-        if let Some(path) = &self.feedback
-            && let ResultDocument::Class(class) = &outcome.document
-        {
+        if let Some(path) = &self.feedback {
             let pages = pluralize(write_feedback(path, &outcome.dir, class, settings)?, "page");
             output.info(&format!("{} has {pages} to hand back.", path.display()));
         }
-        save_result?;
-        Ok(exit)
+
+        let omitted = class.omitted_items();
+        if !omitted.is_empty() && !self.outputs().is_empty() {
+            output.info(&format!(
+                "No grade is complete, because --item has left out {}. Grade the class without \
+                 --item, or with a suite that has only the items that count.",
+                format_list(omitted)
+            ));
+        }
+        Ok(())
     }
 }

@@ -1,5 +1,7 @@
 //! Shows the progress of grading one program, and saves its partial results.
 
+use std::collections::BTreeSet;
+
 use checker::Verdict;
 use results::document::{GradeDocument, ItemResult};
 use serde_json::json;
@@ -65,6 +67,8 @@ impl GradeObserver for ProgressReporter<'_> {
 pub(super) struct LiveGrade<'a> {
     grade: GradeDocument,
     is_final: bool,
+    /// The installed files that the programs have opened.
+    installed_paths: BTreeSet<String>,
     reports: &'a ReportFlags,
     progress: ProgressReporter<'a>,
 }
@@ -81,16 +85,24 @@ impl<'a> LiveGrade<'a> {
         Ok(Self {
             grade,
             is_final: false,
+            installed_paths: BTreeSet::new(),
             reports,
             progress: ProgressReporter::new(output),
         })
     }
 
-    /// Ends the progress output, and returns the grade.
-    pub(super) fn finish(mut self) -> GradeDocument {
+    /// Enters the current results among `items`, except for those with the `ids` that will run.
+    pub(super) fn keep(&mut self, items: &[ItemResult], ids: &[String]) {
+        let mut grade = self.grade.clone();
+        grade.items.retain(|item| ids.contains(&item.id));
+        self.grade = grade.with_other_items(items);
+    }
+
+    /// Ends the progress output. Returns the grade, and the installed files that it depends on.
+    pub(super) fn finish(mut self) -> (GradeDocument, Vec<String>) {
         self.progress.line = None;
         self.grade.interrupted |= !self.is_final;
-        self.grade
+        (self.grade, Vec::from_iter(self.installed_paths))
     }
 
     fn record_item(&mut self, result: &ItemResult) {
@@ -140,6 +152,10 @@ impl GradeListener for LiveGrade<'_> {
             }
             _ => {}
         }
+    }
+
+    fn on_installed_files(&mut self, _: usize, paths: Vec<String>) {
+        self.installed_paths.extend(paths);
     }
 
     fn on_grade(&mut self, _: usize, grade: GradeDocument) -> Result<(), FatalError> {

@@ -10,6 +10,7 @@ use results::run_dir::{REPORT_FILE, RunDirError};
 use results::writing::Export;
 use results::{Exit, RunDir, store};
 
+use super::grade_lms::LmsArgs;
 use crate::campaign::refuse_damage;
 use crate::cli::FatalError;
 use crate::cli::flags::format::Format;
@@ -44,6 +45,9 @@ pub(crate) struct ReportArgs {
 
     #[command(flatten)]
     reports: ReportFlags,
+
+    #[command(flatten)]
+    lms: LmsArgs,
 }
 
 /// Runs `splitbrain report`.
@@ -52,7 +56,8 @@ pub(crate) fn run(
     output: &Output,
     settings: &Settings,
 ) -> Result<Exit, FatalError> {
-    let has_files = args.bundle.is_some() || args.reports.has_report_files();
+    let has_files =
+        args.bundle.is_some() || args.reports.has_report_files() || !args.lms.outputs().is_empty();
     let results = if args.results.is_empty() {
         vec![latest_result("report")?]
     } else {
@@ -77,6 +82,9 @@ pub(crate) fn run(
         if let ResultDocument::Run(_) | ResultDocument::Campaign(..) = outcome.document {
             args.reports.refuse_scores()?;
         }
+        if !matches!(outcome.document, ResultDocument::Class(_)) {
+            args.lms.refuse()?;
+        }
         if !has_files {
             save_missing_pages(&outcome, settings)?;
             save_html(&outcome, settings)?;
@@ -90,6 +98,7 @@ pub(crate) fn run(
         }
         args.reports
             .write_reports(&outcome, args.format, output, settings)?;
+        args.lms.write(&outcome, output, settings)?;
         if let Some(file) = &args.bundle {
             write_bundle(&outcome, file)?;
         }

@@ -212,25 +212,7 @@ impl ReportFlags {
         output: &Output,
         settings: &Settings,
     ) -> Result<Exit, FatalError> {
-        let style = output.style();
-        let dir = CampaignDir(&outcome.dir);
-        let (table, exit) = match &outcome.document {
-            ResultDocument::Run(run) => (output.render_run_report(run), run.verdict.into()),
-            ResultDocument::Grade(grade) => (output.render_grade_report(grade), exit_code(grade)),
-            ResultDocument::Class(class) => {
-                (render::class_report(class, style), class.verdict().into())
-            }
-            ResultDocument::Campaign(campaign, records) => (
-                render::campaign_report(campaign, &records.manifest.origin, dir, style),
-                campaign.verdict.into(),
-            ),
-        };
-
-        match format {
-            Format::Json => output.print(&outcome.to_json()?)?,
-            Format::Human => output.print(&table)?,
-        }
-
+        let exit = print_outcome(outcome, format, output)?;
         self.publish(outcome, format, output, settings)?;
         Ok(exit)
     }
@@ -319,6 +301,33 @@ impl ReportFlags {
         }
         results.into_iter().collect()
     }
+}
+
+/// Prints the result as a table or as JSON. Returns the exit code for the verdict.
+pub(crate) fn print_outcome(
+    outcome: &CommandOutcome,
+    format: Format,
+    output: &Output,
+) -> Result<Exit, FatalError> {
+    let style = output.style();
+    let dir = CampaignDir(&outcome.dir);
+    let (table, exit) = match &outcome.document {
+        ResultDocument::Run(run) => (output.render_run_report(run), run.verdict.into()),
+        ResultDocument::Grade(grade) => (output.render_grade_report(grade), exit_code(grade)),
+        ResultDocument::Class(class) => {
+            (render::class_report(class, style), class.verdict().into())
+        }
+        ResultDocument::Campaign(campaign, records) => (
+            render::campaign_report(campaign, &records.manifest.origin, dir, style),
+            campaign.verdict.into(),
+        ),
+    };
+
+    match format {
+        Format::Json => output.print(&outcome.to_json()?)?,
+        Format::Human => output.print(&table)?,
+    }
+    Ok(exit)
 }
 
 /// Writes the JUnit report of `outcome`.

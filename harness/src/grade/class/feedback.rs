@@ -6,14 +6,15 @@ use std::path::Path;
 
 use results::Exit;
 use results::document::{ClassDocument, Submission};
-use results::outcome::{CommandOutcome, ResultDocument, resolve_submission_dir};
+use results::outcome::{CommandOutcome, ResultDocument, find_saved_grade, resolve_submission_dir};
 use results::render::LinkBase;
 use results::run_dir::{REPORT_FILE, read_text};
 use results::writing::{Export, ExportDir, is_stream};
 use zip::ZipWriter;
 use zip::write::SimpleFileOptions;
 
-use super::names::{ExportedName, System};
+use super::names::{ExportedName, NameMatcher, System, canvas, moodle};
+use super::table::StudentTable;
 use crate::error::FatalError;
 use crate::program::Settings;
 use crate::program::fingerprint::record_output;
@@ -34,7 +35,7 @@ pub(crate) fn write_feedback(
         let message = format!("--feedback {}: {error}", path.display());
         FatalError::new(Exit::CannotCreate, message)
     };
-    let pages = name_pages(class);
+    let pages = name_pages(class)?;
 
     let is_zip = path
         .extension()
@@ -73,8 +74,11 @@ fn student_page(
     settings: &Settings,
 ) -> Result<String, FatalError> {
     let dir = resolve_submission_dir(class_dir, submission)?;
+    // An earlier version has headed an adjusted page by the points of the program.
     if !submission.is_missing()
-        && let Ok(page) = read_text(&dir.join(REPORT_FILE))
+        && submission.grade.adjustment.is_none()
+        && let Some(saved_dir) = find_saved_grade(&dir, &submission.grade)?
+        && let Ok(page) = read_text(&saved_dir.join(REPORT_FILE))
     {
         return Ok(page);
     }
@@ -84,57 +88,62 @@ fn student_page(
 }
 
 /// Returns the relative path of each page. They are distinct, even if case is ignored.
-pub(super) fn name_pages(class: &ClassDocument) -> Vec<(String, &Submission)> {
+pub(super) fn name_pages(class: &ClassDocument) -> Result<Vec<(String, &Submission)>, FatalError> {
+    let roster = class
+        .record
+        .as_ref()
+        .and_then(|record| record.roster.as_deref());
+    let table = roster.map(StudentTable::restore).transpose()?;
+    let matcher = NameMatcher::new(table.as_ref(), class.title(), &[]);
+    let exported_name = |submission: &Submission| {
+        let mut names = submission.merged.iter();
+        names.find_map(|name| matcher.find(name).exported)
+    };
+
+    // In a group assignment, Moodle would take the ID of a student for that of a group.
+    let has_groups = table.as_ref().is_none_or(|table| !table.groups.is_empty());
     let mut exported_names = class.submissions.iter().filter_map(exported_name);
-    let is_from_moodle = exported_names.any(|name| name.system == System::Moodle);
+    let takes_ids = !has_groups && exported_names.any(|name| name.system == System::Moodle);
 
     let mut used = BTreeSet::new();
     let mut pages = Vec::new();
-    for submission in &class.submissions {
-        let has_news = !submission.is_missing() || submission.grade.adjustment.is_some();
-        if !submission.is_finished() || !has_news {
+    for submission in class.current_submissions() {
+        if submission.is_missing() && submission.grade.adjustment.is_none() {
             continue;
         }
-        for mut stem in page_stems(submission, is_from_moodle) {
-            while !used.insert(stem.to_lowercase()) {
-                stem.push('~');
-            }
-            pages.push((stem + ".html", submission));
+        let mut stem = page_stem(submission, exported_name(submission), takes_ids);
+        while !used.insert(stem.to_lowercase()) {
+            stem.push('~');
         }
+        pages.push((stem + ".html", submission));
     }
-    pages
+    Ok(pages)
 }
 
-/// Returns the paths, without an extension, under which the authors of `submission` get its page.
-/// Canvas and Moodle find the student by the IDs in them.
-fn page_stems(submission: &Submission, is_from_moodle: bool) -> Vec<String> {
-    if is_from_moodle && !submission.students.is_empty() {
-        let students = submission.students.iter();
-        return students
-            .map(|student| moodle_stem(&student.name, &student.id))
-            .collect();
-    }
-
-    let stem = exported_name(submission).and_then(|name| match name.system {
-        System::Moodle if !name.id.is_empty() => Some(moodle_stem(&name.author, &name.id)),
-        System::Canvas {
-            file_id: Some(file_id),
-            ..
-        } => Some(format!("{}_{file_id}_feedback", to_file_name(&name.owner))),
-        _ => None,
-    });
-    vec![stem.unwrap_or_else(|| to_file_name(&submission.label()))]
-}
-
-fn exported_name(submission: &Submission) -> Option<ExportedName> {
-    ExportedName::parse(submission.merged.first()?)
-}
-
-/// Moodle splits the name of the folder at its underscores.
-fn moodle_stem(name: &str, id: &str) -> String {
-    let name = if name.is_empty() { "Participant" } else { name };
-    let name = to_file_name(name).replace('_', " ");
-    format!("{name}_{}_assignsubmission_file_/{name}", to_file_name(id))
+/// Returns the path, without an extension, under which the authors of `submission` get its page.
+/// Canvas and Moodle find them by the IDs in it. If Moodle `takes_ids` of students, it also finds
+/// those whose files it has not named.
+fn page_stem(submission: &Submission, name: Option<ExportedName>, takes_ids: bool) -> String {
+    let for_moodle = |author: &str, id: &str| {
+        let author = if author.is_empty() {
+            moodle::ANONYMOUS
+        } else {
+            author
+        };
+        moodle::feedback_stem(&to_file_name(author), &to_file_name(id))
+    };
+    let stem = match (name, &submission.students[..]) {
+        (Some(name), _) if name.system == System::Moodle && !name.id.is_empty() => {
+            Some(for_moodle(&name.author, &name.id))
+        }
+        (Some(name), _) => canvas::feedback_stem(&ExportedName {
+            author: to_file_name(&name.author),
+            ..name
+        }),
+        (None, [student]) if takes_ids => Some(for_moodle(&student.name, &student.id)),
+        (None, _) => None,
+    };
+    stem.unwrap_or_else(|| to_file_name(&submission.label()))
 }
 
 /// Replaces the characters that Linux, macOS or Windows treats specially in the name of a file.

@@ -10,10 +10,13 @@ use results::outcome::{
     CLASS_FILE, CommandOutcome, ResultDocument, SUBMISSIONS_DIR, submission_dir, write_class_file,
 };
 use results::run_dir::{DirLock, OwnFiles, ResultKind, remove_result, resolve_subdir};
-use results::writing::Inputs;
+use results::writing::{Inputs, Regrade};
 use sandbox::lookup;
 use workloads::random::Seed;
 
+use super::StudentTable;
+use super::files::Copies;
+use super::record::record_of;
 use crate::error::FatalError;
 use crate::run::store::{claim_dir, result_dir};
 use crate::workers::Reporter;
@@ -25,11 +28,12 @@ struct ShardResult {
 }
 
 /// Combines the results in `dirs`, which must not be empty, with those that are already in `out`.
-/// Their files are linked. A submission whose shard is missing is listed as not graded. Also
-/// returns the output directory and the lock on it.
+/// Their files are linked. A submission whose shard is missing is listed as not graded. `table`
+/// replaces the stored roster. Also returns the output directory and the lock on it.
 pub(crate) fn merge(
     dirs: &[PathBuf],
     out: Option<PathBuf>,
+    table: Option<&StudentTable>,
     reporter: &dyn Reporter,
 ) -> Result<(PathBuf, ClassDocument, DirLock), FatalError> {
     let earlier_merge = out
@@ -56,6 +60,7 @@ pub(crate) fn merge(
         }
     }
     class.submissions.sort_by_cached_key(Submission::label);
+    merge_records(&mut class, &shards, &chosen, table)?;
 
     let dir = result_dir(out, &format!("class-{}", class.suite), Seed(0))?;
     let lock = claim_dir(&dir, ResultKind::Class)?;
@@ -68,20 +73,71 @@ pub(crate) fn merge(
             continue;
         }
         let source = submission_dir(shard_dir, submission);
-        if let Err(error) = link_grade(&source, &target) {
+        if let Err(error) = link_grade(&source, &target, &submission.grade) {
             let name = &submission.name;
             reporter.info(&format!(
                 "The score of {name} was merged, but not all files: {error}"
             ));
         }
     }
+    for file in class.record.iter().flat_map(|record| &record.files) {
+        for shard in &shards {
+            Copies(&dir).take_from(Copies(&shard.dir), file)?;
+        }
+    }
     let ShardResult { dir, class } = read_shard(&dir)?;
     Ok((dir, class, lock))
 }
 
-/// Replaces the results of a submission in `target` with those in `source`.
-fn link_grade(source: &Path, target: &Path) -> std::io::Result<()> {
+/// Gives the record of `class` the facts about each file from the shard that has graded it.
+fn merge_records(
+    class: &mut ClassDocument,
+    shards: &[ShardResult],
+    chosen: &BTreeMap<&str, (&Path, &Submission)>,
+    table: Option<&StudentTable>,
+) -> Result<(), FatalError> {
+    if let Some(table) = table {
+        if !class.has_roster() {
+            let reason = "the shards were graded without it";
+            return Err(FatalError::ignored_flag("--roster", reason));
+        }
+        if class.record.is_none() {
+            class.record = Some(record_of(class, &[]));
+        }
+        class.record.get_or_insert_default().roster = Some(table.text.clone());
+    }
+    let Some(record) = &mut class.record else {
+        return Ok(());
+    };
+
+    let mut dirs_by_name = BTreeMap::new();
+    for (dir, row) in chosen.values() {
+        let names = row.merged.iter().chain([&row.name]);
+        dirs_by_name.extend(names.map(|name| (name, *dir)));
+    }
+    let mut graded_files = BTreeMap::new();
+    for shard in shards {
+        let files = shard.class.record.iter().flat_map(|record| &record.files);
+        let own = files.filter(|file| dirs_by_name.get(&file.name) == Some(&shard.dir.as_path()));
+        graded_files.extend(own.map(|file| ((&file.name, file.is_latin1), file)));
+    }
+    for file in &mut record.files {
+        if let Some(&graded) = graded_files.get(&(&file.name, file.is_latin1)) {
+            *file = graded.clone();
+        }
+    }
+    record.pending.clear();
+    Ok(())
+}
+
+/// Replaces the results of a submission in `target` with those of its `grade` in `source`.
+fn link_grade(source: &Path, target: &Path, grade: &GradeDocument) -> std::io::Result<()> {
     remove_result(target)?;
+    if Regrade(source).is_open() && !grade.inputs_hash.is_empty() {
+        return Err(std::io::Error::other(
+            "a regrade of its shard has not ended",
+        ));
+    }
     OwnFiles::of_result(source)?.link_into(target)
 }
 
@@ -166,6 +222,7 @@ fn missing_submission(name: String, example: &GradeDocument) -> Submission {
         merged: Vec::new(),
         students: Vec::new(),
         is_late: false,
+        contents_hash: String::new(),
         grade,
     }
 }

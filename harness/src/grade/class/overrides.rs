@@ -1,30 +1,29 @@
-//! Applies the teacher's overrides: how to run a submission, and the points that it gets.
+//! Reads the teacher's overrides: how to run a submission, and the points that it gets.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use results::document::{Adjustment, ClassDocument, Points};
+use results::document::{Adjustment, ItemResult, Override, Points};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use workloads::options::unknown_name_message;
-use workloads::suite::Suite;
 use workloads::syntax::{TableCursor, TomlFile};
 
-use super::roster::RosterEntry;
 use crate::error::FatalError;
 use crate::os::read_text;
-use crate::prepare::{PathPattern, hash_contents};
-use crate::program::Settings;
+use crate::prepare::PathPattern;
 
 /// One table of the `--overrides` file.
 #[derive(Deserialize, JsonSchema)]
-struct Override {
+struct RawOverride {
     program: Option<Patterns>,
     build: Option<String>,
     #[serde(default)]
     args: Vec<String>,
     points: Option<SetPoints>,
     reason: Option<String>,
+    #[serde(default)]
+    ignore: bool,
 }
 
 /// One glob for all items, or a table like that of `splitbrain.toml`.
@@ -43,108 +42,136 @@ enum SetPoints {
     ByItem(BTreeMap<String, f64>),
 }
 
-/// Sets the options and the points of the submissions that the TOML file `file` names. `suite` must
-/// have all items.
-pub(super) fn apply_overrides(
-    roster: &mut [RosterEntry],
-    file: &Path,
-    suite: &Suite,
-) -> Result<(), FatalError> {
-    let text = read_text(file).map_err(|error| FatalError::unreadable(file.display(), &error))?;
-    TomlFile::parse(&text, |toml, overrides| {
-        override_entries(roster, overrides, suite, &mut toml.cursor(""));
-    })
-    .map_err(|errors| FatalError::invalid_file("overrides", &file.to_string_lossy(), &errors))
+/// The class that an overrides file is read for.
+pub(super) struct OverrideTargets<'a> {
+    /// The names of each student or submission. The first outlasts a resubmission.
+    pub(super) owners: &'a [Vec<String>],
+    /// All items of the suite.
+    pub(super) items: &'a [ItemResult],
+    /// The overrides that the file replaces.
+    pub(super) earlier: &'a BTreeMap<String, Override>,
 }
 
-fn override_entries(
-    roster: &mut [RosterEntry],
-    overrides: BTreeMap<String, Override>,
-    suite: &Suite,
-    cursor: &mut TableCursor<'_, '_>,
-) {
-    let by_key = index_by_key(roster);
-    let mut overridden = BTreeSet::new();
-    for (key, table) in overrides {
-        let Some(&index) = by_key.get(&key) else {
-            let known = by_key.keys().map(String::as_str);
-            cursor.error(&key, unknown_name_message("submission", &key, known));
-            continue;
+impl OverrideTargets<'_> {
+    /// Reads the TOML file `file`.
+    pub(super) fn read(&self, file: &Path) -> Result<BTreeMap<String, Override>, FatalError> {
+        let text =
+            read_text(file).map_err(|error| FatalError::unreadable(file.display(), &error))?;
+        TomlFile::parse(&text, |toml, tables| {
+            self.resolve(tables, &mut toml.cursor(""))
+        })
+        .map_err(|errors| FatalError::invalid_file("overrides", &file.to_string_lossy(), &errors))
+    }
+
+    fn resolve(
+        &self,
+        tables: BTreeMap<String, RawOverride>,
+        cursor: &mut TableCursor<'_, '_>,
+    ) -> BTreeMap<String, Override> {
+        let mut by_key: BTreeMap<&str, BTreeSet<usize>> = BTreeMap::new();
+        for (index, keys) in self.owners.iter().enumerate() {
+            for key in keys {
+                by_key.entry(key).or_default().insert(index);
+            }
+        }
+
+        let mut overrides = BTreeMap::new();
+        for (key, raw) in tables {
+            let Some(owners) = by_key.get(key.as_str()) else {
+                cursor.error(
+                    &key,
+                    unknown_name_message("submission", &key, by_key.keys().copied()),
+                );
+                continue;
+            };
+            let owner = &self.owners[*owners.first().expect("each key has an owner")];
+            if owners.len() > 1 {
+                let message = format!("{key} names several submissions. Name one of the files");
+                cursor.error(&key, message);
+            }
+
+            match raw.resolve(self.items) {
+                Err(message) => cursor.error(&key, format!("{key}: {message}")),
+                Ok(mut table) => {
+                    self.keep_history(&mut table, owner);
+                    // Only that file is ignored, and not a later one.
+                    let stored_key = if table.is_ignored { &key } else { &owner[0] };
+                    if overrides.insert(stored_key.clone(), table).is_some() {
+                        cursor.error(
+                            &key,
+                            format!("{stored_key} has another table. Combine the two"),
+                        );
+                    }
+                }
+            }
+        }
+        overrides
+    }
+
+    /// Ties the points in `table` to the files and the maxima that they were first set for.
+    fn keep_history(&self, table: &mut Override, owner: &[String]) {
+        let Some(adjustment) = &mut table.adjustment else {
+            return;
         };
-
-        let entry = &mut roster[index];
-        if !overridden.insert(index) {
-            let label = entry.label();
-            cursor.error(&key, format!("{label} has another table. Combine the two"));
-        }
-        if let Err(message) = table.apply(entry, suite) {
-            cursor.error(&key, format!("{key}: {message}"));
+        let earlier = owner.iter().filter_map(|key| self.earlier.get(key));
+        let mut earlier = earlier.filter_map(|table| table.adjustment.as_ref());
+        if let Some(known) = earlier.find(|known| known.has_same_terms(adjustment)) {
+            adjustment.clone_from(known);
         }
     }
 }
 
-/// Returns the position of each submission by its name, the IDs of its students and its files.
-fn index_by_key(roster: &[RosterEntry]) -> BTreeMap<String, usize> {
-    let mut by_key = BTreeMap::new();
-    for (index, entry) in roster.iter().enumerate() {
-        let ids = entry.students.iter().map(|student| &student.id);
-        for key in ids.chain(&entry.merged) {
-            by_key.entry(key.clone()).or_insert(index);
-        }
-        by_key.insert(entry.name.clone(), index);
-    }
-    by_key
-}
-
-impl Override {
-    fn apply(self, entry: &mut RosterEntry, suite: &Suite) -> Result<(), String> {
-        let options = &mut entry.options;
+impl RawOverride {
+    fn resolve(self, items: &[ItemResult]) -> Result<Override, String> {
+        let mut table = Override {
+            build: self.build,
+            args: self.args,
+            is_ignored: self.ignore,
+            ..Override::default()
+        };
         match self.program {
-            Some(Patterns::Shared(pattern)) => options.pattern = Some(pattern),
-            Some(Patterns::ByItem(patterns)) => options.item_patterns = patterns,
+            Some(Patterns::Shared(pattern)) => table.pattern = Some(pattern),
+            Some(Patterns::ByItem(patterns)) => table.item_patterns = patterns,
             None => {}
         }
-        for pattern in options.pattern.iter().chain(options.item_patterns.values()) {
+        for pattern in table.pattern.iter().chain(table.item_patterns.values()) {
             PathPattern::new(pattern).map_err(|error| format!("`program`: {error}"))?;
         }
-        if self.build.is_some() {
-            options.build = self.build;
-        }
-        entry.args = self.args;
 
         let reason = self.reason.filter(|reason| !reason.trim().is_empty());
-        entry.adjustment = match (self.points, reason) {
-            (Some(points), Some(reason)) => Some(points.to_adjustment(reason, suite)?),
+        table.adjustment = match (self.points, reason) {
+            (Some(points), Some(reason)) => Some(points.to_adjustment(reason, items)?),
             (Some(_), None) => return Err("`points` needs a `reason` for the student".to_owned()),
             (None, Some(_)) => return Err("`reason` needs the `points` to set".to_owned()),
             (None, None) => None,
         };
-        Ok(())
+        Ok(table)
     }
 }
 
 impl SetPoints {
-    fn to_adjustment(&self, reason: String, suite: &Suite) -> Result<Adjustment, String> {
+    fn to_adjustment(&self, reason: String, items: &[ItemResult]) -> Result<Adjustment, String> {
         let mut adjustment = Adjustment {
             reason,
             ..Adjustment::default()
         };
         match self {
             Self::Total(total) => {
-                let max_points = suite.items.iter().map(|item| item.points).sum();
+                let max_points = items.iter().map(|item| item.max_points).sum();
                 adjustment.total = Some(check_points(*total, max_points, "the suite")?);
             }
-            Self::ByItem(items) => {
-                for (id, points) in items {
-                    let Some(item) = suite.items.iter().find(|item| item.id == *id) else {
-                        let known = suite.items.iter().map(|item| item.id.as_str());
+            Self::ByItem(numbers) => {
+                for (id, number) in numbers {
+                    let Some(item) = items.iter().find(|item| item.id == *id) else {
+                        let known = items.iter().map(|item| item.id.as_str());
                         return Err(unknown_name_message("item", id, known));
                     };
-                    let points = check_points(*points, item.points, &format!("item {id}"))?;
+                    let points = check_points(*number, item.max_points, &format!("item {id}"))?;
                     adjustment.items.insert(id.clone(), points);
                 }
             }
         }
+        adjustment.set_maxima(items);
         Ok(adjustment)
     }
 }
@@ -156,46 +183,4 @@ fn check_points(number: f64, max_points: u32, subject: &str) -> Result<Points, S
         ));
     }
     Points::try_from(number).map_err(|error| format!("`points`: {error}"))
-}
-
-/// Ties each adjustment to the files that the submission had when it was first seen. If there is no
-/// overrides file, `keeps_earlier` takes over the adjustments of the `earlier` result.
-pub(super) fn track_adjustments(
-    roster: &mut [RosterEntry],
-    earlier: Option<&ClassDocument>,
-    keeps_earlier: bool,
-    settings: &Settings,
-) {
-    // The name of a row changes when its student first submits.
-    let mut by_name = BTreeMap::new();
-    let mut by_id = BTreeMap::new();
-    for submission in earlier.iter().flat_map(|class| &class.submissions) {
-        if let Some(adjustment) = &submission.grade.adjustment {
-            by_name.insert(&submission.name, adjustment);
-            by_id.extend(
-                submission
-                    .students
-                    .iter()
-                    .map(|student| (&student.id, adjustment)),
-            );
-        }
-    }
-
-    for entry in roster {
-        let mut ids = entry.students.iter().map(|student| &student.id);
-        let known = by_name
-            .get(&entry.name)
-            .or_else(|| ids.find_map(|id| by_id.get(id)));
-        if keeps_earlier {
-            entry.adjustment = known.copied().cloned();
-        }
-        let Some(adjustment) = &mut entry.adjustment else {
-            continue;
-        };
-
-        let files_hash = hash_contents(&entry.uploads, settings);
-        let known = known.filter(|known| known.has_same_terms(adjustment));
-        adjustment.files_hash = known.map_or(&files_hash, |known| &known.files_hash).clone();
-        adjustment.is_outdated = adjustment.files_hash != files_hash;
-    }
 }

@@ -1,29 +1,33 @@
-//! The inputs for grading a class.
+//! The inputs that a command names for a class, and their combination with its record.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use checker::Verdict;
 use results::Exit;
 use results::campaign::Shard;
-use results::outcome::{EXPORT_DIR, read_class_file};
-use sandbox::lookup;
-use workloads::suite::{ItemKind, Suite};
+use results::document::{ClassDocument, Record};
+use results::outcome::read_class_file;
+use workloads::suite::Suite;
 
+use super::attempts::group_by_owner;
 use super::dry_run::{SubmissionPlan, plan_all};
-use super::overrides::apply_overrides;
-use super::roster::{Roster, RosterEntry};
+use super::files::{ClassFile, Copies};
+use super::listing::{Listing, Source};
+use super::names::NameMatcher;
+use super::overrides::OverrideTargets;
+use super::record::{grants_tag, record_of};
+use super::roster::{Roster, RosterInputs};
 use super::{Gradebook, StudentTable};
 use crate::error::FatalError;
 use crate::grade::layout::SubmissionLayout;
-use crate::grade::worker::suite_access;
-use crate::grade::{GradeRequest, GradeTarget, SuiteSource};
-use crate::os::list_dir;
-use crate::prepare::scenario::add_scenario;
-use crate::prepare::{Export, add_given_program, custom_model, is_archive};
-use crate::program::fingerprint::Fingerprint;
+use crate::grade::regrade::{item_ids, usable};
+use crate::grade::{GradeRequest, GradeTarget, SuiteSource, placeholder_grade};
+use crate::program::Settings;
 use crate::program::sandbox_policy::ScratchDir;
-use crate::program::{Program, Settings};
-use crate::run::store::{DEFAULT_STORE_DIR, result_dir, stored_results};
-use crate::workers::LimitFlags;
+use crate::run::store::{DEFAULT_STORE_DIR, stored_results};
+use crate::supervisor::cancellation::RunLimits;
+use crate::workers::Reporter;
 
 /// The submissions, the suite and the settings for grading a class.
 pub(crate) struct ClassRequest<S> {
@@ -34,114 +38,230 @@ pub(crate) struct ClassRequest<S> {
     pub(crate) suite: Suite,
     /// The settings of all runs, without a program or directory.
     pub(crate) target: GradeTarget,
-    pub(crate) limits: LimitFlags,
+    pub(crate) limits: RunLimits,
     /// The part of the submissions to grade.
     pub(crate) shard: Shard,
     /// Arguments for every program.
     pub(crate) args: Vec<String>,
+    /// The flags behind these settings, for the next command.
+    pub(crate) flags: BTreeMap<String, Vec<String>>,
+    /// The names of the remembered inputs to drop, such as `roster`.
+    pub(crate) forgotten: Vec<String>,
     /// The file with the options of individual submissions.
     pub(crate) overrides: Option<PathBuf>,
-    /// The directory of the results, if the user chose one.
-    pub(crate) out: Option<PathBuf>,
-    /// The students, if the teacher has a roster.
+    /// The directory of the results, unless they are new and go into the store.
+    pub(crate) dir: Option<PathBuf>,
+    /// The students, if the command names a roster.
     pub(crate) table: Option<StudentTable>,
-    pub(crate) gradebook: Option<Gradebook>,
+    /// The column for the points, if the command names one.
+    pub(crate) column: Option<String>,
+    /// Whether the command writes a gradebook.
+    pub(crate) has_gradebook: bool,
     /// The roster, the overrides and the exports. They are not submissions, and none may see them.
     pub(crate) teacher_files: Vec<PathBuf>,
 }
 
+/// The suite of a class, as requests for a placeholder in place of a submission.
+pub(super) struct Templates {
+    /// The layout and the request for the selected items.
+    pub(super) layout: SubmissionLayout,
+    pub(super) selected: GradeRequest,
+    /// The same for all items. Fingerprints use them, so that they do not depend on `--item`.
+    pub(super) whole_layout: SubmissionLayout,
+    pub(super) whole: GradeRequest,
+}
+
+/// Returns the hash by which a command without `--out` finds the results that it continues.
+pub(super) fn location_hash(submissions: &Path, shard: Shard) -> String {
+    let location = submissions.canonicalize().unwrap_or_default();
+    let text = format!("{shard} {}", location.display());
+    format!("blake3:{}", blake3::hash(text.as_bytes()))
+}
+
+/// Returns the newest class in the store that has graded `submissions` with the suite `name`.
+pub(crate) fn find_stored_class(name: &str, submissions: &Path, shard: Shard) -> Option<PathBuf> {
+    let hash = location_hash(submissions, shard);
+    stored_results().find(|dir| {
+        read_class_file(dir).is_ok_and(|class| class.suite == name && class.settings_hash == hash)
+    })
+}
+
 impl<S: SuiteSource> ClassRequest<S> {
     /// Returns what would run for each submission, without building or running anything.
-    pub(crate) fn dry_run(&self, settings: &Settings) -> Result<Vec<SubmissionPlan>, FatalError> {
-        let (layout, template) = self.validate(settings)?;
-        let whole = self.whole_template(&template, settings)?;
+    pub(crate) fn dry_run(
+        &self,
+        reporter: &dyn Reporter,
+        settings: &Settings,
+    ) -> Result<Vec<SubmissionPlan>, FatalError> {
+        let templates = self.validate(settings)?;
         let scratch = ScratchDir::create(settings)?;
-        // Report missing submissions with the same error as a real run.
-        self.location()?;
-        let mut roster = self.load_roster(scratch.path(), &layout, &whole.suite)?;
-        roster.entries.retain(|entry| !entry.uploads.is_empty());
-        Ok(plan_all(&roster.entries, &layout, &self.suite, settings)?)
+        let mut earlier = None;
+        if let Some(dir) = &self.dir {
+            earlier = usable(read_class_file(dir).map(Some), reporter)?;
+        }
+
+        let (mut roster, _) =
+            self.combine(earlier.as_ref(), scratch.path(), &templates, settings)?;
+        // The scratch directory has no copies, so only the files that the command names are found.
+        let copies = Copies(scratch.path());
+        let entries = &mut roster.entries;
+        entries.retain_mut(|entry| !entry.files.is_empty() && entry.locate(copies, settings));
+        Ok(plan_all(entries, &templates.layout, &self.suite, settings)?)
     }
 
-    /// Validates the suite once, so that its errors are not repeated for every submission. Returns
-    /// the expected layout of a submission, and the request for a placeholder.
-    pub(super) fn validate(
-        &self,
-        settings: &Settings,
-    ) -> Result<(SubmissionLayout, GradeRequest), FatalError> {
-        let (layout, template) =
-            SubmissionLayout::new(&self.source, &self.suite, &self.target, settings)?;
-        layout.validate(&self.target.build, &self.args)?;
-        Ok((layout, template))
-    }
+    /// Validates the suite once, so that its errors are not repeated for every submission.
+    pub(super) fn validate(&self, settings: &Settings) -> Result<Templates, FatalError> {
+        let target = &self.target;
+        let (layout, selected) =
+            SubmissionLayout::new(&self.source, &self.suite, target, settings)?;
+        layout.validate(&target.build, &self.args)?;
+        self.source_of_files().location()?;
 
-    /// Returns the request for a placeholder with all items of the suite, given that for the
-    /// selected ones. Fingerprints use it, so that they do not depend on `--item`.
-    pub(super) fn whole_template(
-        &self,
-        template: &GradeRequest,
-        settings: &Settings,
-    ) -> Result<GradeRequest, FatalError> {
-        let Some(source) = self.source.without_selection() else {
-            return Ok(template.clone());
+        let (whole_layout, whole) = match self.source.without_selection() {
+            Some(source) => {
+                SubmissionLayout::new(&source, &source.load(settings)?, target, settings)?
+            }
+            None => (layout.clone(), selected.clone()),
         };
-        let suite = source.load(settings)?;
-        let (_, whole) = SubmissionLayout::new(&source, &suite, &self.target, settings)?;
-        Ok(whole)
-    }
-
-    /// Returns the canonical path of the submissions.
-    pub(super) fn location(&self) -> Result<PathBuf, FatalError> {
-        self.submissions.canonicalize().map_err(|error| {
-            let message = format!("--all {}: {error}", self.submissions.display());
-            FatalError::new(Exit::NoInput, message)
+        Ok(Templates {
+            layout,
+            selected,
+            whole_layout,
+            whole,
         })
     }
 
-    /// Returns the directory of the results. By default, that is the newest one with the same
-    /// settings.
-    pub(super) fn result_dir(&self, settings_hash: &str) -> Result<PathBuf, FatalError> {
-        let suite = &self.suite.name;
-        let has_same_settings = |dir: &PathBuf| {
-            read_class_file(dir)
-                .is_ok_and(|class| class.suite == *suite && class.settings_hash == settings_hash)
-        };
-        let out = self.out.clone();
-        let out = out.or_else(|| stored_results().find(has_same_settings));
-        Ok(result_dir(
-            out,
-            &format!("class-{suite}"),
-            self.target.seed,
-        )?)
+    fn source_of_files(&self) -> Source<'_> {
+        Source(&self.submissions)
     }
 
-    /// Lists the submissions of the shard. If they are in an archive, first unpacks it below `dir`.
-    pub(super) fn load_roster(
+    /// Replaces the inputs of the `earlier` class that this command names. Returns the rows of the
+    /// shard, and the new record. An archive of the class is unpacked below `dir`.
+    pub(super) fn combine(
         &self,
+        earlier: Option<&ClassDocument>,
         dir: &Path,
-        layout: &SubmissionLayout,
-        whole: &Suite,
-    ) -> Result<Roster, FatalError> {
-        let mut excluded = self.teacher_files.clone();
-        let mut roster = if lookup::is_file(&self.submissions) && is_archive(&self.submissions) {
-            self.list_archive(dir, &excluded)?
-        } else {
-            excluded.push(self.out.clone().unwrap_or(DEFAULT_STORE_DIR.into()));
-            excluded.extend(self.suite_file());
-            let paths = list_dir(&self.submissions).map_err(|error| {
-                let dir = self.submissions.display();
-                let message = format!("cannot read the --all directory {dir}: {error}");
-                FatalError::new(Exit::NoInput, message)
-            })?;
-            Roster::new(&paths, &excluded, self.table.as_ref(), &self.target.build)
+        templates: &Templates,
+        settings: &Settings,
+    ) -> Result<(Roster, Record), FatalError> {
+        let whole = &templates.whole.suite;
+        let mut record = match earlier {
+            Some(class) => record_of(class, &item_ids(whole)),
+            None => Record {
+                omitted_items: item_ids(whole),
+                ..Record::default()
+            },
         };
+        let table = self.choose_table(earlier, &mut record)?;
+        let listing = self.list_files(table.as_ref(), &mut record, dir, settings)?;
+
+        let recorded = record.files.iter().cloned().map(ClassFile::recorded);
+        let files = Vec::from_iter(recorded.chain(listing.files));
+        let names = Vec::from_iter(files.iter().map(|file| file.facts.name.as_str()));
+        let matcher = NameMatcher::new(table.as_ref(), &whole.title, &names);
+        let mut owners = group_by_owner(files, &matcher);
+        let inputs = RosterInputs {
+            table: table.as_ref(),
+            options: &self.target.build,
+            expected: &templates.whole_layout.expected,
+        };
+        inputs.add_missing_students(&mut owners);
+
+        if self.forgets("overrides") {
+            record.overrides.clear();
+        }
+        if let Some(file) = &self.overrides {
+            let targets = OverrideTargets {
+                owners: &Vec::from_iter(owners.iter().map(|owned| inputs.keys(owned))),
+                items: &placeholder_grade(whole, Verdict::Unknown, "", "").items,
+                earlier: &record.overrides,
+            };
+            record.overrides = targets.read(file)?;
+        }
+        record.flags.clone_from(&self.flags);
+        record.grants_tag = grants_tag(&record, settings);
+
+        let mut roster = Roster::new(owners, &inputs, &mut record)?;
+        roster.ignored.splice(..0, listing.ignored);
+        self.select_shard(&mut roster, &templates.layout)?;
+        Ok((roster, record))
+    }
+
+    fn forgets(&self, name: &str) -> bool {
+        self.forgotten.iter().any(|forgotten| forgotten == name)
+    }
+
+    /// Returns the roster that counts, and enters it and its column in `record`.
+    fn choose_table(
+        &self,
+        earlier: Option<&ClassDocument>,
+        record: &mut Record,
+    ) -> Result<Option<StudentTable>, FatalError> {
+        let has_lost_roster =
+            earlier.is_some_and(|class| class.record.is_none() && class.has_roster());
+        if has_lost_roster && self.table.is_none() && !self.forgets("roster") {
+            return Err(FatalError::usage(
+                "an earlier version of Splitbrain has graded this class with a roster, and has not \
+                 stored it. Pass --roster once more",
+            ));
+        }
+
+        let known = record.roster.take().filter(|_| !self.forgets("roster"));
+        let table = match &self.table {
+            Some(table) => Some(table.clone()),
+            None => known.as_deref().map(StudentTable::restore).transpose()?,
+        };
+        record.roster = table.as_ref().map(|table| table.text.clone());
+        let known_column = record.column.take().filter(|_| !self.forgets("column"));
+        record.column = self.column.clone().or(known_column);
+
+        // A mistake in the gradebook is reported before anything runs.
+        if self.has_gradebook {
+            let titles = [self.suite.title.as_str(), &self.suite.name];
+            Gradebook::of_record(Some(record), None, titles)?;
+        }
+        Ok(table)
+    }
+
+    /// Lists the files that the command names. Enters the private paths in `record`.
+    fn list_files(
+        &self,
+        table: Option<&StudentTable>,
+        record: &mut Record,
+        dir: &Path,
+        settings: &Settings,
+    ) -> Result<Listing, FatalError> {
+        let absolute_paths = self.teacher_files.iter().flat_map(std::path::absolute);
+        let texts = absolute_paths.filter_map(|path| path.into_os_string().into_string().ok());
+        record.teacher_files.extend(texts);
+
+        let mut excluded = Vec::from_iter(record.teacher_files.iter().map(PathBuf::from));
+        excluded.extend_from_slice(&self.teacher_files);
+        excluded.push(self.dir.clone().unwrap_or(DEFAULT_STORE_DIR.into()));
+        excluded.extend(self.suite_file());
+
+        let known_names = BTreeSet::from_iter(record.files.iter().map(|file| file.name.as_str()));
+        let matcher = NameMatcher::new(table, &self.suite.title, &[]);
+        let is_submission = |name: &str| {
+            let found = matcher.find(name);
+            known_names.contains(name) || found.exported.is_some() || !found.rows.is_empty()
+        };
+        let source = self.source_of_files();
+        let listing = source.list(dir, &excluded, &is_submission, settings)?;
+        record
+            .sources
+            .insert(source.location()?.to_string_lossy().into_owned());
+        Ok(listing)
+    }
+
+    fn select_shard(
+        &self,
+        roster: &mut Roster,
+        layout: &SubmissionLayout,
+    ) -> Result<(), FatalError> {
         if !roster.has_submissions() {
             let message = format!("no submissions found in {}", self.submissions.display());
             return Err(FatalError::new(Exit::NothingToRun, message));
-        }
-
-        if let Some(file) = &self.overrides {
-            apply_overrides(&mut roster.entries, file, whole)?;
         }
         for entry in &roster.entries {
             layout.validate(&entry.options, &entry.args)?;
@@ -152,137 +272,20 @@ impl<S: SuiteSource> ClassRequest<S> {
             let message = format!("shard {} has no submissions. Use fewer shards", self.shard);
             return Err(FatalError::new(Exit::NothingToRun, message));
         }
-        Ok(roster)
+        Ok(())
     }
 
-    fn suite_file(&self) -> Option<PathBuf> {
-        Some(PathBuf::from(self.source.name())).filter(|path| lookup::is_file(path))
+    /// Returns the path of the suite, unless it is built in.
+    pub(super) fn suite_file(&self) -> Option<PathBuf> {
+        Some(PathBuf::from(self.source.name())).filter(|path| sandbox::lookup::is_file(path))
     }
 
-    /// Unpacks the archive of all submissions below `dir`, and lists them.
-    fn list_archive(&self, dir: &Path, excluded: &[PathBuf]) -> Result<Roster, FatalError> {
-        let archive = &self.submissions;
-        let mut export = Export::unpack(archive, &dir.join(EXPORT_DIR)).map_err(|error| {
-            let message = format!("cannot unpack {}: {error}", archive.display());
-            FatalError::new(Exit::BadData, message)
-        })?;
-
-        let mut roster = Roster::new(
-            &export.paths,
-            excluded,
-            self.table.as_ref(),
-            &self.target.build,
-        );
-        for entry in &mut roster.entries {
-            for upload in &mut entry.uploads {
-                upload.damage = export.damage.remove(upload.path());
-            }
-        }
-        Ok(roster)
-    }
-
-    /// Returns the fingerprint of the suite and the options, which identifies the results of the
-    /// submissions at `location`.
-    pub(super) fn settings_hash(
-        &self,
-        template: &GradeRequest,
-        location: &Path,
-        settings: &Settings,
-    ) -> String {
-        let mut fingerprint = Fingerprint::local(settings);
-        fingerprint.add_value(&(location, self.shard));
-        self.add_settings(&mut fingerprint, template);
-        fingerprint.finish()
-    }
-
-    fn add_settings(&self, fingerprint: &mut Fingerprint, template: &GradeRequest) {
-        let target = &self.target;
-        fingerprint.add_value(&(target.seed, target.clock.is_virtual(), target.verify));
-        fingerprint.add_value(&(&self.limits, &self.args));
-        for request in template.with_nested() {
-            // New weights need no runs.
-            let mut suite = request.suite.clone();
-            suite.items.iter_mut().for_each(|item| item.points = 0);
-            fingerprint.add_value(&suite);
-        }
-    }
-
-    /// Returns the fingerprint of everything that the grades of all submissions depend on.
-    pub(super) fn shared_inputs_hash(
-        &self,
-        template: &GradeRequest,
-        settings: &Settings,
-    ) -> String {
-        let mut fingerprint = self.start_fingerprint(settings);
-        self.add_settings(&mut fingerprint, template);
-        fingerprint.add_environment();
-        custom_model::add_approved(&mut fingerprint, settings);
-
-        for program in suite_access(template, &self.target.build, &self.args, settings).programs {
-            add_given_program(&mut fingerprint, &program, &self.suite.name, settings);
-        }
-        for request in template.with_nested() {
-            for item in &request.suite.items {
-                if let ItemKind::Run(run) = &item.kind
-                    && let Ok(scenario) = workloads::resolve_scenario(&run.options)
-                {
-                    add_scenario(&mut fingerprint, scenario, settings);
-                }
-            }
-        }
-        fingerprint.finish()
-    }
-
-    /// Returns the fingerprint on which all shards of a class agree.
-    pub(super) fn plan_hash(
-        roster: &Roster,
-        whole: &GradeRequest,
-        item_ids: &[String],
-        shared_hash: &str,
-        settings: &Settings,
-    ) -> String {
-        let mut entries: Vec<_> = roster.entries.iter().chain(&roster.other_shards).collect();
-        entries.sort_by_key(|entry| &entry.name);
-
-        let mut fingerprint = Fingerprint::portable(settings);
-        fingerprint.add_value(&(shared_hash, item_ids));
-        for request in whole.with_nested() {
-            fingerprint.add_value(&request.suite);
-        }
-        for entry in entries {
-            fingerprint.add_value(&(&entry.name, &entry.options, &entry.args));
-            fingerprint.add_value(&(&entry.students, &entry.adjustment));
-        }
-        fingerprint.finish()
-    }
-
-    /// Returns the fingerprint of everything that the grade of one submission depends on.
-    pub(super) fn inputs_hash(
-        &self,
-        entry: &RosterEntry,
-        shared_hash: &str,
-        settings: &Settings,
-    ) -> String {
-        let mut options = self.start_fingerprint(settings);
-        options.add_value(&(&entry.options, &entry.args));
-        entry.options.add_command_to(&mut options);
-        options.add_program(&Program::new("", &entry.args).to_absolute(Path::new("."), settings));
-
-        let mut fingerprint = Fingerprint::local(settings);
-        fingerprint.add_value(&(shared_hash, options.finish()));
-        for upload in &entry.uploads {
-            upload.add_to(&mut fingerprint);
-        }
-        fingerprint.finish()
-    }
-
-    /// Starts a fingerprint of the teacher's files. Those of the students may be next to them.
-    fn start_fingerprint(&self, settings: &Settings) -> Fingerprint {
-        let mut fingerprint = Fingerprint::portable(settings);
-        let others = self.teacher_files.iter().chain(&self.out);
-        for path in others.chain([&self.submissions]).chain(&self.suite_file()) {
-            fingerprint.exclude(path);
-        }
-        fingerprint
+    /// Returns the paths that no program may see, apart from the suite and the results.
+    pub(super) fn private_paths(&self, record: &Record) -> Vec<PathBuf> {
+        let recorded = record.sources.iter().chain(&record.teacher_files);
+        let mut paths = Vec::from_iter(recorded.map(PathBuf::from));
+        paths.extend_from_slice(&self.teacher_files);
+        paths.push(self.submissions.clone());
+        paths
     }
 }

@@ -88,7 +88,7 @@ async fn prepare_named<S: SuiteSource>(
     let mut request = task.request(suite, &target, settings)?;
     if request.needs_item_programs(&target.build, settings) {
         request
-            .prepare_given(&target.build, limits, settings)
+            .prepare_given(&target.build, limits, task.has_started_program(), settings)
             .await?;
     } else if let Some(given) = target.program.take() {
         target.program = Some(prepare_program(given, &suite.name, &target.build, settings).await?);

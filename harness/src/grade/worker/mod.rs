@@ -30,6 +30,7 @@ use serde::{Deserialize, Serialize};
 use workloads::suite::Suite;
 
 use super::deadline::within;
+use super::resume::has_reached_program;
 use super::{GradeRequest, GradeTarget, StepOutcome, SuiteSource, grade, unprepared_grade};
 use crate::error::FatalError;
 use crate::os;
@@ -106,7 +107,9 @@ pub(crate) struct GradeTask<S, P> {
     pub(crate) subject: P,
     /// The directory of the results.
     pub(crate) dir: PathBuf,
-    /// All items of the grade, if some come from an earlier one.
+    /// The IDs of those of the suite's items that must run.
+    pub(crate) ids: Vec<String>,
+    /// All items of the grade. The others keep these results.
     pub(crate) all_items: Vec<ItemResult>,
     /// A submission sees neither the reference nodes nor the files of the suite.
     pub(crate) trust: Trust,
@@ -163,7 +166,7 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
 
         let document = match &mut prepared {
             Ok(prepared) => self.grade_prepared(&suite, prepared, budget, executor),
-            Err(error) => unprepared_grade(&suite, error),
+            Err(error) => self.unprepared_grade(&suite, error),
         };
 
         deadline::start_step(wall_limit.saturating_mul(suite.items.len() as u32));
@@ -174,7 +177,9 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
         // The path is left out, because a program may have named a file after a hidden test.
         let message = "a file could not be accessed, for lack of memory, disk space or descriptors";
         let error = PrepareError::new(PrepareErrorKind::MachineFailed, message);
-        Ok(unprepared_grade(&suite, &error).with_other_items(&self.all_items))
+        Ok(self
+            .unprepared_grade(&suite, &error)
+            .with_other_items(&self.all_items))
     }
 
     /// Finds and builds the programs. The outer error is a signal.
@@ -227,15 +232,34 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
         // A wrong guess must not become the student's score.
         if let Some(reason) = doubt
             && document.score().is_some_and(|points| points == 0)
+            && self.kept_items().all(|item| item.points == 0)
             && !document.interrupted
         {
             let error = PrepareError::new(PrepareErrorKind::AmbiguousProgram, reason);
-            return unprepared_grade(suite, &error);
+            return self.unprepared_grade(suite, &error);
         }
         if self.target.shrinks {
             shrinking::shrink_failures(&mut document, &mut observer, request, executor);
         }
         document
+    }
+
+    /// Returns the result of the items that must run, if `error` keeps them from it.
+    fn unprepared_grade(&self, suite: &Suite, error: &PrepareError) -> GradeDocument {
+        let mut suite = suite.clone();
+        suite.items.retain(|item| self.ids.contains(&item.id));
+        unprepared_grade(&suite, error)
+    }
+
+    fn kept_items(&self) -> impl Iterator<Item = &ItemResult> {
+        self.all_items
+            .iter()
+            .filter(|item| !self.ids.contains(&item.id))
+    }
+
+    /// Returns whether an item that keeps its result has run a program of the subject.
+    pub(super) fn has_started_program(&self) -> bool {
+        self.kept_items().any(has_reached_program)
     }
 
     /// Adds what a student's page needs even if nothing ran, and lets the subject finish.
@@ -263,6 +287,7 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
             .suite
             .request(suite, target, settings)
             .map_err(|error| PrepareError::new(PrepareErrorKind::NoProgram, error.message))?;
+        request.retain_items(&self.ids);
         request.replay = self.suite.command(
             &GradeTarget {
                 dir: request.programs_dir.clone(),

@@ -61,7 +61,13 @@ impl Project<'_> {
         let mut request = task.request(suite, &target, &self.workspace.settings)?;
         if has_item_programs {
             request
-                .prepare_from(workspace, self.original, self.options, limits)
+                .prepare_from(
+                    workspace,
+                    self.original,
+                    self.options,
+                    limits,
+                    task.has_started_program(),
+                )
                 .await?;
         }
         Ok(Prepared {

@@ -21,7 +21,6 @@ use workloads::suite::Suite;
 use super::isolation::isolate_submissions;
 use super::{GradeNotice, GradeTask, Subject};
 use crate::error::FatalError;
-use crate::grade::regrade::item_ids;
 use crate::grade::{StepOutcome, SuiteSource};
 use crate::prepare::build::GoCaches;
 use crate::program::Settings;
@@ -122,7 +121,7 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
             let start_time = self.start_times[index].get_or_insert_with(Instant::now);
             let task = &mut self.tasks[index];
             task.spent = start_time.elapsed();
-            let mut unsettled_ids = item_ids(self.suite);
+            let mut unsettled_ids = task.ids.clone();
             unsettled_ids.retain(|id| !task.has_settled_step(id));
             match task.subject.clear(&task.dir, &unsettled_ids) {
                 Ok(()) => return Ok(Some((index, task.clone()))),
@@ -205,7 +204,7 @@ impl<S: SuiteSource, P: Subject> Batch for GradeQueue<'_, S, P> {
         };
 
         // The grade may also have items of an earlier one, which no attempt changes.
-        let ids = item_ids(self.suite);
+        let ids = &self.tasks[index].ids;
         let mut items = grade.items.iter().filter(|item| ids.contains(&item.id));
         self.has_machine_failed |= items.clone().any(ItemResult::is_worth_retrying);
         let is_doubtful = items.any(|item| self.is_doubtful(index, item));
@@ -259,13 +258,17 @@ impl<S: SuiteSource, P: Subject> GradeTask<S, P> {
         failure: &StepOutcome,
         settings: &Settings,
     ) -> GradeDocument {
-        let items = suite.items.iter().map(|item| {
+        let items = suite
+            .items
+            .iter()
+            .filter(|item| self.ids.contains(&item.id));
+        let items = items.map(|item| {
             let outcome = self.steps.get(&self.dir.join(&item.id)).unwrap_or(failure);
             outcome.clone().into_result(item)
         });
         let grade = GradeDocument::new(&suite.name, &suite.title, &[], items.collect());
         // The files may have killed the worker, so this process must not read them for a report.
-        let _ = self.subject.clear(&self.dir, &item_ids(suite));
+        let _ = self.subject.clear(&self.dir, &self.ids);
         self.finish(suite, grade, None, settings)
     }
 }

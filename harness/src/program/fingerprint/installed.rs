@@ -44,6 +44,13 @@ pub(crate) fn announce(world: &World, settings: &Settings) {
     listener(paths.into_iter().filter_map(to_text).collect());
 }
 
+/// Passes the `paths` from a worker of this process on to its parent, if it is a worker too.
+pub(crate) fn forward(paths: Vec<String>) {
+    if let Some(listener) = LISTENER.get() {
+        listener(paths);
+    }
+}
+
 /// Returns whether `dir` is below one such as `lib` or `lib64`. Others may be those of a project,
 /// in which results come and go.
 fn is_library_dir(dir: &Path) -> bool {

@@ -104,6 +104,11 @@ impl Fingerprint {
         self.add_bytes(format!("{value:?}").as_bytes());
     }
 
+    /// Returns the names of the installed programs that have been added.
+    pub(crate) fn tools(&self) -> &BTreeSet<String> {
+        &self.tools
+    }
+
     /// Returns the first input that could not be read.
     pub(crate) fn unreadable_input(&self) -> Option<&UnreadableInput> {
         self.unreadable_input.as_ref()

@@ -118,7 +118,7 @@ impl Fingerprint {
     }
 
     /// Adds the program `name`, if it is in `PATH`.
-    fn add_tool(&mut self, name: &str) {
+    pub(crate) fn add_tool(&mut self, name: &str) {
         if self.tools.contains(name) {
             return;
         }

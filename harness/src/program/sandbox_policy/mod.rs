@@ -159,6 +159,25 @@ pub(crate) fn uses_only_registries(settings: &Settings) -> bool {
     settings.trust() == Trust::Submission && !flags.allow_url_dependencies && !flags.build_network
 }
 
+/// Returns the settings of the sandbox that can change a result, except the [`network_consents`].
+pub(crate) fn sandbox_inputs(settings: &Settings) -> impl std::fmt::Debug {
+    let flags = &settings.flags;
+    let limits = [memory_limit_bytes(settings), disk_limit_bytes(settings)];
+    (settings.layers.is_some(), &flags.sandbox_read, limits)
+}
+
+/// Returns the flags with which the user has let builds or downloads use more of the network.
+pub(crate) fn network_consents(settings: &Settings) -> impl Iterator<Item = String> {
+    let flags = &settings.flags;
+    let consents = [
+        flags.build_network.then_some("--build-network"),
+        flags
+            .allow_url_dependencies
+            .then_some("--allow-url-dependencies"),
+    ];
+    consents.into_iter().flatten().map(str::to_owned)
+}
+
 /// Returns the maximum size of one node's files.
 pub(crate) fn disk_limit_bytes(settings: &Settings) -> u64 {
     let given = settings.flags.disk_limit;

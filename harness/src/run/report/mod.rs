@@ -139,7 +139,11 @@ pub(crate) fn save_failure_reports(
 ) -> Result<(), RunDirError> {
     let mut runs = Vec::from_iter(grade.runs().filter(|run| run.verdict != Verdict::Valid));
     // A page alone does not show a later command that its directory is that of a run.
-    runs.retain(|run| Path::new(&run.run_dir).join(PLAN_FILE).exists());
+    // The runs that a regrade keeps have their pages, and may have lost their recordings.
+    runs.retain(|run| {
+        let dir = Path::new(&run.run_dir);
+        dir.join(PLAN_FILE).exists() && !dir.join(REPORT_FILE).exists()
+    });
     // The others link to the pages of the runs that were shrunk.
     runs.sort_by_key(|run| run.reduction.is_none());
     for run in runs {

@@ -22,6 +22,7 @@ const MAX_REASON_CHARS: usize = 500;
 pub(in crate::render) fn remarks(class: &ClassDocument, limit: usize) -> Vec<Block> {
     let mut blocks = Vec::from_iter(class.roster_notes().into_iter().map(Block::Paragraph));
     blocks.extend(mistakes(class, limit).into_iter().take(limit));
+    blocks.extend(warnings(class, limit));
     blocks.extend(undecided(class, limit));
     blocks.extend(roster(class, limit));
     blocks.extend(adjustments(class, limit));
@@ -95,6 +96,38 @@ fn mistake(group: &FailureGroup<'_>, limit: usize) -> Block {
         title: Span::new(Tone::Strong, title),
         paragraphs: vec![affected, Text(vec![name, format!(": {note}").into()])],
     })
+}
+
+/// Returns the sections about up to `limit` sets of identical submissions, and about the items that
+/// everybody fails.
+pub(in crate::render) fn warnings(class: &ClassDocument, limit: usize) -> Vec<Block> {
+    let mut blocks = Vec::new();
+    let groups = class.identical_groups();
+    if !groups.is_empty() {
+        let mut paragraphs = Vec::new();
+        for group in groups.iter().take(limit) {
+            let mut names = Text::default();
+            let listed = group.iter().copied().take(limit).map(name_span);
+            names.push_truncated_list(listed.collect(), group.len());
+            paragraphs.push(names);
+        }
+        let count = pluralize(groups.iter().map(Vec::len).sum::<usize>(), "submission");
+        let title = Span::new(Tone::Warning, format!("Identical files: {count}"));
+        blocks.push(Block::Section(Section { title, paragraphs }));
+    }
+
+    let ids = class.items_failed_by_all();
+    if !ids.is_empty() {
+        let noun = if ids.len() == 1 { "item" } else { "items" };
+        let ids = format_truncated_list(ids.iter().map(ToString::to_string), MAX_ITEMS);
+        let remedy = "What to do: The mistake may be in the suite or in the task. Grade your own \
+                      solution before you hand these points back.";
+        blocks.push(Block::Section(Section {
+            title: Span::new(Tone::Warning, format!("Nobody passes the {noun} {ids}")),
+            paragraphs: vec![remedy.into()],
+        }));
+    }
+    blocks
 }
 
 /// Returns a section with up to `limit` submissions that have passed an item only by leniency.

@@ -35,7 +35,13 @@ impl TestReport {
             row.push(case.note.clone());
             write_csv_row(&mut writer, &row);
         }
-        writer.into_inner().expect("writing to memory cannot fail")
+        let mut bytes = writer.into_inner().expect("writing to memory cannot fail");
+
+        // Without a byte order mark, Excel does not read the names of students as UTF-8.
+        if self.item_ids.is_some() && self.cases.iter().any(|case| !case.name.is_ascii()) {
+            bytes.splice(..0, "\u{feff}".bytes());
+        }
+        bytes
     }
 
     /// Returns the titles of the CSV columns.

@@ -15,7 +15,7 @@ use crate::document::{ClassDocument, Submission};
 use crate::progress::Progress;
 use crate::render::TestReport;
 use crate::render::blocks::class::{
-    adjustments, excused, mistakes, roster, submission_table, undecided,
+    adjustments, excused, mistakes, roster, submission_table, undecided, warnings,
 };
 use crate::render::blocks::{Block, Span, Table, Text};
 
@@ -62,7 +62,7 @@ fn about(class: &ClassDocument) -> [String; 3] {
     [
         class.suite.clone(),
         pluralize(class.submissions.len(), "submission"),
-        pluralize(max_points(class), "point"),
+        pluralize(class.max_points(), "point"),
     ]
 }
 
@@ -76,6 +76,7 @@ fn render(header: &Markup, class: &ClassDocument, scores: &Table, links: &LinkBa
         div.text.broad {
             (header)
             div #undecided { (render(&undecided(class, usize::MAX))) }
+            (render(&warnings(class, usize::MAX)))
             (render(&adjustments(class, usize::MAX)))
             div.with-aside {
                 section {
@@ -102,11 +103,6 @@ fn render(header: &Markup, class: &ClassDocument, scores: &Table, links: &LinkBa
     HtmlPage::new(format!("{}: class results", class.suite), body)
 }
 
-fn max_points(class: &ClassDocument) -> u32 {
-    let first = class.submissions.first();
-    first.map_or(0, |submission| submission.grade.max_points)
-}
-
 fn histogram(class: &ClassDocument) -> Markup {
     let mut bars = Vec::new();
     for range in 0..=HISTOGRAM_RANGES {
@@ -117,7 +113,7 @@ fn histogram(class: &ClassDocument) -> Markup {
         });
     }
 
-    let max_points = max_points(class);
+    let max_points = class.max_points();
     for score in class.scores() {
         let range =
             (HISTOGRAM_RANGES as f64 * f64::from(score)) as u64 / u64::from(max_points.max(1));

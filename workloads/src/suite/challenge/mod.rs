@@ -83,6 +83,16 @@ impl Challenges {
         self.0.iter().map(|challenge| challenge.id.as_str())
     }
 
+    /// Returns all that the choice of a program for an item depends on: the ID, the workload and
+    /// the title of each, and the first item that has the same runs.
+    #[must_use]
+    pub fn outline(&self) -> impl std::fmt::Debug {
+        Vec::from_iter(self.0.iter().map(|challenge| {
+            let twin = self.0.iter().position(|other| other.run == challenge.run);
+            (&challenge.id, &challenge.workload, &challenge.title, twin)
+        }))
+    }
+
     /// Returns whether `path` names any of the workloads.
     #[must_use]
     pub fn is_named(&self, path: &Path) -> bool {

@@ -1,46 +1,18 @@
-//! Reads the names that Canvas, Moodle and Blackboard give to the files that they export.
+//! Matches the names of submitted files with the rows of the roster.
+//!
+//! Canvas, Moodle and Blackboard build a name from fields that the roster has. Each has a module
+//! that finds the rows from which it would have built the name. A name that fits no row, or
+//! several, earns nobody points.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::LazyLock;
+mod blackboard;
+pub(super) mod canvas;
+pub(super) mod moodle;
+mod plain;
+pub(super) mod uploads;
 
-use regex::Regex;
+use unicode_normalization::UnicodeNormalization;
 
-/// The smallest ID that is hardly a number in a name that a student has chosen.
-const MIN_DISTINCTIVE_ID: u64 = 1000;
-
-static MOODLE: LazyLock<Regex> = LazyLock::new(|| {
-    compile(
-        r"(?x)^
-        (?<owner>(?<author>.+?) (?:_(?<id>\d+))?)
-        _assignsubmission_(?:file|onlinetext)_?
-        (?<file>.*)
-        $",
-    )
-});
-
-static BLACKBOARD: LazyLock<Regex> =
-    LazyLock::new(|| compile(r"^(?<owner>.+)_attempt_(?<time>\d{4}(?:-\d\d){5})_?(?<file>.*)$"));
-
-static CANVAS: LazyLock<Regex> = LazyLock::new(|| {
-    compile(
-        r"(?x)^
-        (?:(?<only_late>LATE_) | (?<author>[^_]*)_(?<late>LATE_|late_)?)?
-        (?<id>[1-9][0-9]* | anon_[0-9A-Za-z]{5})_
-        (?:(?<file_id>[1-9][0-9]{0,17})_(?<file>.+) | (?<text>(?:text|link)\.html))
-        $",
-    )
-});
-
-/// A name with a date and a time of day where Canvas has the IDs of the student and the file.
-static TIMESTAMPED: LazyLock<Regex> =
-    LazyLock::new(|| compile(r"(?:^|_)20\d\d[01]\d[0-3]\d_[0-2]\d(?:[0-5]\d){1,2}_"));
-
-/// The number that Canvas adds if the student already has a file of that name.
-static COPY_NUMBER: LazyLock<Regex> = LazyLock::new(|| compile(r"^(.+?)-\d+((?:\.tar)?\.\w+)?$"));
-
-fn compile(pattern: &str) -> Regex {
-    Regex::new(pattern).expect("the pattern is valid")
-}
+use super::table::{StudentTable, TableKind};
 
 /// The system that has named a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -67,134 +39,98 @@ pub(super) struct ExportedName {
     pub(super) author: String,
     /// Their ID, likewise.
     pub(super) id: String,
-    /// The name under which the file was uploaded.
+    /// The name under which the system has the file.
     pub(super) file: String,
 }
 
 impl ExportedName {
-    /// Splits `name`, if it has the form of an export.
-    pub(super) fn parse(name: &str) -> Option<Self> {
-        let patterns = [&MOODLE, &BLACKBOARD, &CANVAS];
-        let captures = patterns.iter().find_map(|pattern| pattern.captures(name))?;
-        let part = |group: &str| {
-            let text = captures.name(group).map(|part| part.as_str());
-            text.unwrap_or_default().to_owned()
-        };
-
-        let mut parsed = Self {
-            system: System::Moodle,
-            owner: part("owner"),
-            author: part("author"),
-            id: part("id"),
-            file: part("file") + &part("text"),
-        };
-        if captures.name("time").is_some() {
-            parsed.system = System::Blackboard { time: part("time") };
-        } else if parsed.owner.is_empty() {
-            if TIMESTAMPED.is_match(name) {
-                return None;
-            }
-            parsed.system = System::Canvas {
-                file_id: part("file_id").parse().ok(),
-                is_late: captures
-                    .name("late")
-                    .or(captures.name("only_late"))
-                    .is_some(),
-            };
-            parsed.owner = match captures.name("author") {
-                Some(author) => format!("{}_{}", author.as_str(), parsed.id),
-                None => parsed.id.clone(),
-            };
-        }
-        Some(parsed)
-    }
-
-    /// Splits the names of all files of a class. Canvas's names have no fixed word, so those with
-    /// small numbers count only if they name several authors, or if the roster has the ID.
-    pub(super) fn parse_all(
-        names: &[String],
-        is_in_roster: impl Fn(&str) -> bool,
-    ) -> Vec<Option<Self>> {
-        let mut all = Vec::from_iter(names.iter().map(|name| Self::parse(name)));
-        let from_canvas = all.iter().flatten().filter(|name| name.is_from_canvas());
-        let has_several_authors =
-            BTreeSet::from_iter(from_canvas.map(|name| &name.author)).len() > 1;
-
-        for name in &mut all {
-            name.take_if(|name| {
-                name.has_small_numbers() && !has_several_authors && !is_in_roster(&name.id)
-            });
-        }
-        all
-    }
-
-    fn is_from_canvas(&self) -> bool {
-        matches!(self.system, System::Canvas { .. })
-    }
-
-    fn has_small_numbers(&self) -> bool {
-        let numbers = [self.id.parse().ok(), self.file_id()];
-        let is_small = |number: u64| number < MIN_DISTINCTIVE_ID;
-        self.is_from_canvas() && numbers.into_iter().flatten().any(is_small)
-    }
-
-    pub(super) fn file_id(&self) -> Option<u64> {
-        match self.system {
-            System::Canvas { file_id, .. } => file_id,
-            _ => None,
-        }
-    }
-
     pub(super) fn is_late(&self) -> bool {
         matches!(self.system, System::Canvas { is_late: true, .. })
     }
+}
 
-    /// Returns a value that is larger for a later attempt, as far as the name tells.
-    fn attempt(&self) -> (bool, &str) {
-        match &self.system {
-            System::Blackboard { time } => (false, time),
-            _ => (self.is_late(), ""),
-        }
-    }
+/// The facts that the name of a file reveals.
+#[derive(Debug, Clone, Default)]
+pub(super) struct NameMatch {
+    /// Its parts, if a learning management system has built it.
+    pub(super) exported: Option<ExportedName>,
+    /// The row of the student, or those of the members of the group.
+    pub(super) rows: Vec<usize>,
+}
 
-    /// Returns the name of the file without a number that Canvas may have added.
-    fn original_file(&self) -> String {
-        if self.is_from_canvas() {
-            COPY_NUMBER.replace(&self.file, "$1$2").into_owned()
-        } else {
-            self.file.clone()
+impl NameMatch {
+    fn new(exported: ExportedName, rows: impl IntoIterator<Item = usize>) -> Self {
+        Self {
+            exported: Some(exported),
+            rows: Vec::from_iter(rows),
         }
     }
 }
 
-/// Returns the name in the submission of each of one student's `files`, or `None` for a file that a
-/// resubmission has replaced. Both are there if one export was unpacked over another.
-pub(super) fn latest_files(files: &[&ExportedName]) -> Vec<Option<String>> {
-    let last_attempt = files.iter().map(|file| file.attempt()).max();
-    let mut by_original: BTreeMap<String, Vec<usize>> = BTreeMap::new();
-    for (index, file) in files.iter().enumerate() {
-        if Some(file.attempt()) == last_attempt {
-            by_original
-                .entry(file.original_file())
-                .or_default()
-                .push(index);
+/// The roster, prepared for the names of one class.
+pub(super) struct NameMatcher<'a> {
+    table: Option<&'a StudentTable>,
+    titles: blackboard::Titles,
+}
+
+impl<'a> NameMatcher<'a> {
+    /// Prepares for the `names` of all files. The assignment may have the `title` of the suite.
+    pub(super) fn new(table: Option<&'a StudentTable>, title: &str, names: &[&str]) -> Self {
+        let mut titles = blackboard::Titles::default();
+        if let Some(table) = table {
+            titles = blackboard::Titles::new(table, title, names);
         }
+        Self { table, titles }
     }
 
-    let mut names = vec![None; files.len()];
-    for (original, indices) in by_original {
-        // Without `part.py`, the student may have named `part-1.py` and `part-2.py`.
-        let are_copies =
-            indices.len() == 1 || indices.iter().any(|&index| files[index].file == original);
-        for &index in &indices {
-            let file = files[index];
-            let is_replaced = indices.iter().map(|&other| files[other]).any(|other| {
-                other.file_id() > file.file_id() && (are_copies || other.file == file.file)
-            });
-            if !is_replaced {
-                names[index] = Some(if are_copies { &original } else { &file.file }.clone());
-            }
+    /// Returns the parts of `name`, and the rows that it belongs to.
+    ///
+    /// A student chooses the end of a name, and may imitate another system there. The forms that
+    /// are fixed from the start of the name therefore come first.
+    pub(super) fn find(&self, name: &str) -> NameMatch {
+        // The IDs of one system mean nothing in another.
+        let table_for = |kind| {
+            let fits = |table: &&StudentTable| [kind, TableKind::Plain].contains(&table.kind());
+            self.table.filter(fits)
+        };
+
+        if let Some(exported) = moodle::parse(name) {
+            let rows = table_for(TableKind::Moodle).map(|table| moodle::find(&exported, table));
+            return NameMatch::new(exported, rows.unwrap_or_default());
+        }
+        if let Some(table) = table_for(TableKind::Canvas)
+            && let Some((exported, row)) = canvas::find(name, table)
+        {
+            return NameMatch::new(exported, [row]);
+        }
+        if let Some(exported) = blackboard::parse(name) {
+            let table = table_for(TableKind::Blackboard);
+            let row = table.and_then(|table| self.titles.find(&exported.owner, table));
+            return NameMatch::new(exported, row);
+        }
+        if let Some(exported) = canvas::parse(name) {
+            return NameMatch::new(exported, []);
+        }
+
+        NameMatch {
+            exported: None,
+            rows: Vec::from_iter(self.table.and_then(|table| plain::find(name, table))),
         }
     }
-    names
+}
+
+/// Returns whether two spellings of a person's name differ only in their order, case, punctuation
+/// and Unicode form. It only confirms a match by ID.
+fn is_same_name(first: &str, second: &str) -> bool {
+    let letters = |name: &str| {
+        let mut letters = Vec::from_iter(name.to_lowercase().nfc());
+        letters.retain(|letter| letter.is_alphanumeric());
+        letters.sort_unstable();
+        letters
+    };
+    letters(first) == letters(second)
+}
+
+fn compile(pattern: &str) -> regex::Regex {
+    regex::Regex::new(pattern).expect("the pattern is valid")
 }
