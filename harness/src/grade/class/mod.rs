@@ -9,7 +9,7 @@
 //! - `listing`, `files`: the submitted files, and the copies from which they can be graded again.
 //! - `table`, `columns`, `names`, `attempts`: the students, and the files that belong to each.
 //! - `request`, `record`, `overrides`, `roster`: combine the named inputs with the remembered ones.
-//! - `update`, `revise`: decide what each row needs.
+//! - `update`: decides what each row needs.
 //! - `commit`, `changes`: replace the record, and say which scores differ.
 //! - `gradebook`, `scale`, `feedback`: write what goes back to the learning management system.
 
@@ -28,7 +28,6 @@ mod overrides;
 mod record;
 mod request;
 mod retention;
-mod revise;
 mod roster;
 mod scale;
 mod submission;
@@ -71,11 +70,10 @@ use record::track_adjustments;
 pub(crate) use record::unproven_grants;
 pub(crate) use request::{ClassRequest, find_stored_class};
 use request::{Templates, location_hash};
-use revise::to_row;
 use roster::{Roster, RosterEntry};
 pub(crate) use submission::ClassSubmission;
 pub(crate) use table::StudentTable;
-use update::{Planner, Update};
+use update::{Planner, Update, to_row};
 
 /// The number of submissions that a message names.
 const MAX_NAMED_SUBMISSIONS: usize = 5;

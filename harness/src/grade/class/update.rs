@@ -3,17 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use results::document::{ClassDocument, GradeDocument, Submission};
+use results::document::{ClassDocument, GradeDocument, ItemCause, Submission};
 use results::outcome::{GRADE_FILE, resolve_submission_dir, submission_dir};
 use results::run_dir::{RunDirError, remove_tree};
 use results::writing::{Inputs, Regrade};
 use sandbox::lookup;
 
 use super::files::Copies;
-use super::revise::to_row;
 use super::roster::RosterEntry;
 use crate::grade::GradeRequest;
 use crate::grade::cells::CellHasher;
+use crate::grade::points::reweigh;
 use crate::grade::regrade::{ItemSelection, dropped_ids};
 use crate::grade::resume::{Decision, Resume, SavedGrade};
 use crate::program::fingerprint::Fingerprint;
@@ -166,6 +166,35 @@ impl<'a> Planner<'a> {
             text += &format!("{:?}", (names, &file.facts.fingerprint));
         }
         format!("blake3:{}", blake3::hash(text.as_bytes()))
+    }
+}
+
+/// Returns the row of `entry` with this `grade`.
+pub(super) fn to_row(
+    entry: &RosterEntry,
+    mut grade: GradeDocument,
+    whole: &GradeRequest,
+) -> Submission {
+    if entry.files.is_empty() {
+        for item in &mut grade.items {
+            item.cause = ItemCause::NotSubmitted;
+            "not submitted".clone_into(&mut item.note);
+        }
+    }
+
+    grade.adjust(None);
+    reweigh(&mut grade.items, whole);
+    grade.adjust(entry.adjustment.clone());
+    grade.bin = vec![entry.label()];
+    grade.title.clone_from(&whole.suite.title);
+    grade.rules = whole.suite.notes.clone().unwrap_or_default();
+    Submission {
+        name: entry.name.clone(),
+        merged: entry.merged(),
+        students: entry.students.clone(),
+        is_late: entry.is_late,
+        contents_hash: entry.contents_hash(),
+        grade,
     }
 }
 
