@@ -63,7 +63,7 @@ fn flags_last_until_they_are_forgotten() {
 }
 
 #[test]
-fn class_of_somebody_else_grants_no_access() {
+fn class_of_another_user_grants_no_access() {
     let env = require!(class_env(&["ada"]));
     env.assert_succeeds(&format!("{GRADE_CLASS} --env SECRET"));
     env.assert_prints(GRADE_CLASS, 0, "--env=SECRET ... 1 grade unchanged");
@@ -153,7 +153,7 @@ fn report_exports_from_results_that_are_read_only() {
 }
 
 #[test]
-fn summary_warns_of_identical_files_and_of_an_item_that_nobody_passes() {
+fn summary_warns_of_identical_files_and_of_an_item_that_all_fail() {
     let env = require!(class_env(&["ada", "bob", "cal"]));
     env.assert_succeeds("echo '# Mine' >> class/cal/main.py; mv class/bob/main.py class/bob/b.py");
     env.assert_succeeds("sed -i 's/\"value\":7/\"value\":8/' suite.toml");
@@ -162,7 +162,10 @@ fn summary_warns_of_identical_files_and_of_an_item_that_nobody_passes() {
 
     assert!(output.contains("Identical files"), "{output}");
     assert!(output.contains("  ada and bob\n"), "{output}");
-    assert!(output.contains("Nobody passes the item two"), "{output}");
+    assert!(
+        output.contains("No submission passes the item two"),
+        "{output}"
+    );
 }
 
 #[test]

@@ -11,7 +11,7 @@ use super::names::{ExportedName, NameMatch, NameMatcher};
 /// The author of a file, as far as its name reveals.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Owner {
-    /// The name identifies nobody, so this file is a submission of its own. The flag tells the
+    /// The name matches no student, so this file is a submission of its own. The flag tells the
     /// Latin-1 spelling of the name from the UTF-8 one.
     Unknown(String, bool),
     /// The prefix that a learning management system gives to all files of one student.
@@ -38,7 +38,7 @@ pub(super) struct OwnedFiles {
     pub(super) named: Vec<MatchedFile>,
 }
 
-/// Groups `files` by their owners. Those that are at hand are the ones that the command names.
+/// Groups `files` by their owners. Only those that the command names have a path.
 pub(super) fn group_by_owner(files: Vec<ClassFile>, matcher: &NameMatcher<'_>) -> Vec<OwnedFiles> {
     let mut by_owner: BTreeMap<Owner, OwnedFiles> = BTreeMap::new();
     for file in files {

@@ -70,7 +70,7 @@ impl ClassFile {
         }
     }
 
-    /// Returns whether this file is at hand, and has `words` in its text.
+    /// Returns whether this file has a path, and contains `words`.
     pub(super) fn mentions(&self, words: &str) -> bool {
         let Some(path) = self.path.as_ref().filter(|_| !self.facts.is_dir) else {
             return false;
@@ -87,8 +87,8 @@ impl ClassFile {
 pub(super) struct Copies<'a>(pub(super) &'a Path);
 
 impl Copies<'_> {
-    /// Saves a copy of `file`, if it is at hand. Without one, a later command only has to name the
-    /// file again, so a file that is too large or a disk that is full is no error.
+    /// Saves a copy of `file`, if it has a path. A file that is too large or a full disk is not an
+    /// error, because a regrade that lacks the copy asks for the original.
     pub(super) fn save(self, file: &ClassFile) -> Result<(), RunDirError> {
         let copy = self.path(&file.facts)?;
         if let Some(path) = &file.path
@@ -101,7 +101,7 @@ impl Copies<'_> {
         Ok(())
     }
 
-    /// Unpacks the copy of `file`, unless that is at hand. Returns whether it is afterward.
+    /// Unpacks the copy of `file`, unless it already has a path. Returns whether it now has one.
     pub(super) fn restore(self, file: &mut ClassFile, settings: &Settings) -> bool {
         if file.path.is_some() {
             return true;

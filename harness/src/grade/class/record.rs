@@ -14,7 +14,7 @@ use crate::run::auth_tag::command_tag;
 pub(crate) const GRANT_FLAGS: [&str; 4] = ["args", "build", "env", "sandbox-read"];
 
 /// Returns the names of the inputs in `record` that give such access, unless the user has chosen
-/// them in this directory. A stored result may be somebody else's, and its paths may be relative.
+/// them in this directory. A stored result may be another user's, and its paths may be relative.
 pub(crate) fn unproven_grants(record: &Record, settings: &Settings) -> Vec<&'static str> {
     let mut names = Vec::from(GRANT_FLAGS);
     names.retain(|name| record.flags.contains_key(*name));

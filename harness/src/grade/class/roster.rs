@@ -28,7 +28,7 @@ pub(super) struct Roster {
     pub(super) ignored: Vec<String>,
     /// The labels of the students who keep later files than the command names.
     pub(super) kept_later: Vec<String>,
-    /// The keys of the overrides that name nobody in the class.
+    /// The keys of the overrides that match no row of the class.
     pub(super) unused_keys: BTreeSet<String>,
 }
 

@@ -75,7 +75,7 @@ impl<'a> Planner<'a> {
         let (saved, mut decision) = self.decide(entry, &dir, committed)?;
         let earlier = saved.map(|saved| saved.grade);
         if !decision.ids.is_empty() && !entry.locate(Copies(self.dir), self.hasher.settings) {
-            give_up(entry, &mut decision);
+            mark_files_missing(entry, &mut decision);
         }
         self.resume.note(&entry.name, &mut decision);
 
@@ -198,8 +198,8 @@ pub(super) fn to_row(
     }
 }
 
-/// Leaves the stale cells of a submission without a result, because its files are not at hand.
-fn give_up(entry: &RosterEntry, decision: &mut Decision) {
+/// Leaves the stale cells of a submission without a result, because its files are unavailable.
+fn mark_files_missing(entry: &RosterEntry, decision: &mut Decision) {
     let source = match entry.files[0].0.facts.source.as_str() {
         "" => "their folder",
         source => source,

@@ -65,7 +65,7 @@ enum Step {
     Prune(usize),
 }
 
-/// The ranges are those of a command that changes little, and of one that grades everybody again.
+/// The ranges are those of a command that changes little, and of one that regrades all students.
 fn kill() -> impl Strategy<Value = Kill> {
     prop_oneof![
         2 => (1..25_usize).prop_map(Kill::Main),

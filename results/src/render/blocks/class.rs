@@ -99,7 +99,7 @@ fn mistake(group: &FailureGroup<'_>, limit: usize) -> Block {
 }
 
 /// Returns the sections about up to `limit` sets of identical submissions, and about the items that
-/// everybody fails.
+/// every submission fails.
 pub(in crate::render) fn warnings(class: &ClassDocument, limit: usize) -> Vec<Block> {
     let mut blocks = Vec::new();
     let groups = class.identical_groups();
@@ -123,7 +123,10 @@ pub(in crate::render) fn warnings(class: &ClassDocument, limit: usize) -> Vec<Bl
         let remedy = "What to do: The mistake may be in the suite or in the task. Grade your own \
                       solution before you hand these points back.";
         blocks.push(Block::Section(Section {
-            title: Span::new(Tone::Warning, format!("Nobody passes the {noun} {ids}")),
+            title: Span::new(
+                Tone::Warning,
+                format!("No submission passes the {noun} {ids}"),
+            ),
             paragraphs: vec![remedy.into()],
         }));
     }

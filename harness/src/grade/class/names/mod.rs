@@ -1,8 +1,8 @@
 //! Matches the names of submitted files with the rows of the roster.
 //!
 //! Canvas, Moodle and Blackboard build a name from fields that the roster has. Each has a module
-//! that finds the rows from which it would have built the name. A name that fits no row, or
-//! several, earns nobody points.
+//! that finds the rows from which it would have built the name. A name that matches several
+//! students is assigned to none of them.
 
 mod blackboard;
 pub(super) mod canvas;

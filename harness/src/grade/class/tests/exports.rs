@@ -185,7 +185,7 @@ proptest! {
                 (format!("{author}_{late}{id}_{file_id}_{file}"), (*file).to_owned())
             });
             let files = BTreeMap::from_iter(files);
-            // Somebody else could have a file of such a name, so it is nobody's.
+            // Such a name could also be another student's, so it stays unmatched.
             let is_id = |word: &str| students.iter().any(|other| other.id.to_string() == word);
             let is_ambiguous = author.split('_').any(is_id) || INNER_NUMBER.is_match(&author);
             if !files.is_empty() && !is_ambiguous {

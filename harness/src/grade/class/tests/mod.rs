@@ -174,7 +174,7 @@ fn numbers_in_ordinary_names_merge_nothing() {
 }
 
 #[test]
-fn name_that_two_rows_could_give_is_nobodys() {
+fn ambiguous_name_matches_no_student() {
     let roster = "Student,ID\nAda,7\nBo,4101";
 
     let rows = describe(&list(&["team_7_4101_88001_node.py"], Some(roster)));
