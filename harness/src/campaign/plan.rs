@@ -8,6 +8,7 @@ use results::campaign::{Cell, Manifest, Origin, Shard};
 use workloads::campaign::{Campaign, MatrixCell, PlannedRun};
 use workloads::resolve_scenario;
 
+use crate::os::tool;
 use crate::prepare::scenario::add_scenario;
 use crate::prepare::{add_given_program, custom_model};
 use crate::program::fingerprint::Fingerprint;
@@ -188,18 +189,13 @@ impl CampaignPlan {
 /// Returns the current time and the git commit that is checked out in `dir`. CI systems that check
 /// out without git name the commit in a variable.
 fn current_origin(dir: &Path) -> Origin {
-    let git_output = std::process::Command::new("git")
-        .args(["rev-parse", "--verify", "HEAD"])
-        .current_dir(dir)
-        .output();
-    let commit = match git_output {
-        Ok(output) if output.status.success() => {
-            Some(String::from_utf8_lossy(&output.stdout).trim().to_owned())
-        }
-        _ => ["GITHUB_SHA", "CI_COMMIT_SHA"]
+    let mut git = tool::command("git");
+    git.args(["rev-parse", "--verify", "HEAD"]).current_dir(dir);
+    let commit = tool::read_output(git).ok().or_else(|| {
+        ["GITHUB_SHA", "CI_COMMIT_SHA"]
             .iter()
-            .find_map(|variable| std::env::var(variable).ok()),
-    };
+            .find_map(|variable| std::env::var(variable).ok())
+    });
     Origin {
         date: format!("{:.3}", now().timestamp()),
         commit,

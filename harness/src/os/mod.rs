@@ -7,11 +7,13 @@
 //!
 //! - `terminal`: escapes and prints everything that goes to stdout and stderr.
 //! - `deadline`: announces the time limits of a worker to its parent.
+//! - `tool`: runs an installed tool, and returns its answer.
 
 mod child;
 pub(crate) mod deadline;
 mod real_deadline;
 pub(crate) mod terminal;
+pub(crate) mod tool;
 
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};

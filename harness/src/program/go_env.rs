@@ -1,11 +1,11 @@
 //! Asks Go for its directories, which variables, `go env -w` and the installation can all move.
 
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 
 use super::sandbox_policy::Trust;
 use super::{Settings, find_in_path};
+use crate::os::tool;
 
 /// Returns the module cache of the user, which may not exist. Returns `None` without a working Go,
 /// and for a submission, which could find private modules there.
@@ -29,16 +29,11 @@ pub(crate) fn go_build_cache(settings: &Settings) -> Option<PathBuf> {
 fn ask_go(variable: &str, settings: &Settings) -> Option<PathBuf> {
     // The current directory may be a submission, whose `go.mod` could select another toolchain.
     let root = Path::new("/");
-    let output = Command::new(find_in_path("go".as_ref(), root, settings)?)
-        .args(["env", variable])
+    let mut go = tool::command(find_in_path("go".as_ref(), root, settings)?);
+    go.args(["env", variable])
         .current_dir(root)
-        .env("GOTOOLCHAIN", "local")
-        .stdin(Stdio::null())
-        .output()
-        .inspect_err(|error| tracing::debug!(%error, "cannot start `go env`"))
-        .ok()?;
+        .env("GOTOOLCHAIN", "local");
 
-    let text = String::from_utf8(output.stdout).ok()?;
-    let dir = PathBuf::from(text.trim_end_matches('\n'));
-    (output.status.success() && dir.is_absolute()).then_some(dir)
+    let dir = PathBuf::from(tool::read_output(go).ok()?);
+    dir.is_absolute().then_some(dir)
 }

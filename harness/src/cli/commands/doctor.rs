@@ -1,6 +1,6 @@
 //! `splitbrain doctor`: probes which features work on this machine.
 
-use std::process::{Command, Stdio};
+use std::io::ErrorKind;
 
 use nix::sys::resource::{Resource, getrlimit, rlim_t};
 use results::Exit;
@@ -8,7 +8,7 @@ use results::Exit;
 use crate::cli::FatalError;
 use crate::cli::output::{Output, Row};
 use crate::os;
-use crate::os::ProcessInfo;
+use crate::os::{ProcessInfo, tool};
 use crate::prepare::Runtime;
 use crate::program::sandbox_policy::{Isolation, Trust};
 use crate::supervisor::ClockMode;
@@ -219,16 +219,13 @@ fn probe_interpreter(program: &str, package: &str) -> Row {
     } else {
         "--version"
     };
-    let version = Command::new(program)
-        .arg(argument)
-        .stdin(Stdio::null())
-        .output();
-    let text = match version {
-        Ok(out) if out.status.success() => {
-            let text = String::from_utf8_lossy(&out.stdout);
-            text.lines().next().unwrap_or_default().to_owned()
+    let mut command = tool::command(program);
+    command.arg(argument);
+    let text = match tool::read_output(command) {
+        Ok(text) => text.lines().next().unwrap_or_default().to_owned(),
+        Err(error) if error.kind() == ErrorKind::Other => {
+            format!("`{program} {argument}` failed ({error})")
         }
-        Ok(out) => format!("`{program} {argument}` failed ({})", out.status),
         _ if std::env::consts::OS == "macos" => {
             format!("not installed (optional): brew install {program}")
         }

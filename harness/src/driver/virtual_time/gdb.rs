@@ -14,8 +14,8 @@ use vtime::Debuggee;
 
 use super::backend::VirtualBackend;
 use crate::os;
-use crate::os::configure_pre_exec;
 use crate::os::terminal::Stream;
+use crate::os::tool;
 use crate::program::find_in_path;
 
 /// The self.settings that apply before gdb opens the executable.
@@ -43,7 +43,7 @@ impl VirtualBackend<'_> {
             .ok_or_else(|| io::Error::other("gdb is not installed"))?;
         let (ours, theirs) = UnixStream::pair()?;
 
-        let mut command = Command::new("/bin/sh");
+        let mut command = tool::command("/bin/sh");
         let script = format!(r#"{prefix} SHELL=/bin/sh exec "$0" "$@" 3<&2 2>&1"#);
         command.args(["-c", &script]).arg(gdb);
         command.args(["-q", "-nx"]).arg(&debuggee.executable);
@@ -57,18 +57,14 @@ impl VirtualBackend<'_> {
         Ok((command, ours))
     }
 
-    /// Gives a tool that reads the executable of `node` its sandbox, and no input or output.
+    /// Gives a tool that reads the executable of `node` its sandbox.
     pub(super) fn confine_tool(&self, node: usize, command: &mut Command) -> io::Result<()> {
         // Without `DEBUGINFOD_URLS`, gdb downloads nothing. It warns if there is no `HOME`.
         command
             .env_clear()
             .env("HOME", "/nonexistent")
             .env("LANG", "C.UTF-8")
-            .env("PATH", "/usr/bin:/bin")
-            .stdin(Stdio::null())
-            .stdout(Stdio::null())
-            .stderr(Stdio::null());
-        configure_pre_exec(command);
+            .env("PATH", "/usr/bin:/bin");
 
         let dir = self.work_dir(node);
         if let Some(sandbox) = self.sandboxes[node].for_debugger().create(dir)? {

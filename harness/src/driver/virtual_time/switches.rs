@@ -4,20 +4,18 @@
 //! a sandbox.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, Read};
+use std::io;
 use std::path::Path;
-use std::process::{Command, Stdio};
 
 use results::document::{ThreadKind, ThreadSwitch};
 use vtime::{Actor, Switch, SwitchPoint};
 
 use super::backend::VirtualBackend;
+use crate::os::tool;
 use crate::program::diagnose::{find_own_line, parse_source_lines};
 
 const MAX_EXECUTABLES: usize = 4;
 const MAX_ADDRESSES: usize = 2_000;
-const MAX_OUTPUT_BYTES: u64 = 4 << 20;
-const TIMEOUT_S: &str = "20";
 
 /// The source line of each address, for each executable.
 type SourceLines<'a> = BTreeMap<&'a Path, BTreeMap<u64, String>>;
@@ -100,20 +98,13 @@ impl VirtualBackend<'_> {
     }
 
     fn run_addr2line(&self, node: usize, path: &Path, addresses: &[u64]) -> io::Result<String> {
-        let mut command = Command::new("timeout");
-        command
-            .args(["-s", "KILL", TIMEOUT_S, "addr2line", "-a", "-i", "-e"])
-            .arg(path);
+        let mut command = tool::command("addr2line");
+        command.args(["-a", "-i", "-e"]).arg(path);
         for address in addresses.iter().take(MAX_ADDRESSES) {
             command.arg(format!("{address:#x}"));
         }
         self.confine_tool(node, &mut command)?;
-
-        let mut child = command.stdout(Stdio::piped()).spawn()?;
-        let stdout = child.stdout.take().expect("stdout is piped");
-        let output = io::read_to_string(stdout.take(MAX_OUTPUT_BYTES));
-        child.wait()?;
-        output
+        tool::read_output(command)
     }
 }
 

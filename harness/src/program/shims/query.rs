@@ -1,18 +1,11 @@
 //! Starts a shim as the user's shell would, and asks the runtime for its location.
 
-use std::io::Read;
-use std::os::fd::OwnedFd;
-use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
-use std::time::Duration;
 use std::{env, io};
 
-use nix::sys::signal::{Signal, killpg};
-use nix::unistd::Pid;
 use sandbox::{Access, Layers, Policy, Sandbox, View};
 
-use crate::os::configure_pre_exec;
+use crate::os::tool;
 
 /// The command of each runtime, and a script that prints the real executable of the shim `$0`.
 pub(super) const RUNTIMES: [(&str, &str); 7] = [
@@ -35,14 +28,9 @@ pub(super) const RUNTIMES: [(&str, &str); 7] = [
 ];
 const PYTHON_SCRIPT: &str = r#""$0" -c 'import sys; print(sys.executable)'"#;
 
-const TIMEOUT: Duration = Duration::from_secs(30);
-const MAX_PATH_BYTES: usize = 4096;
-
 /// Returns the directory of the runtime that `shim` selects in `cwd`, or `None` if it fails.
 pub(super) fn locate_runtime(shim: &Path, script: &str, cwd: &Path) -> Option<PathBuf> {
-    let output = run_script(shim, script, cwd)
-        .inspect_err(|error| tracing::debug!(?shim, %error, "cannot start a shim"))
-        .ok()?;
+    let output = run_script(shim, script, cwd).ok()?;
     let executable = Path::new(output.lines().last()?);
     let dir = executable.parent()?;
     let is_plain = dir.iter().all(|part| part != "..");
@@ -50,30 +38,14 @@ pub(super) fn locate_runtime(shim: &Path, script: &str, cwd: &Path) -> Option<Pa
 }
 
 fn run_script(shim: &Path, script: &str, cwd: &Path) -> io::Result<String> {
-    // Unlike a pipe, a socket has a timeout.
-    let (mut reader, writer) = UnixStream::pair()?;
-    reader.set_read_timeout(Some(TIMEOUT))?;
     let scratch = tempfile::tempdir()?;
-
-    let mut command = Command::new("/bin/sh");
+    let mut command = tool::command("/bin/sh");
     command
-        .args(["-c", &format!("printf %s \"$({script})\"")])
+        .args(["-c", script])
         .arg(shim)
-        .env("TMPDIR", scratch.path())
-        .stdin(Stdio::null())
-        .stdout(OwnedFd::from(writer))
-        .stderr(Stdio::null());
-    configure_pre_exec(&mut command);
+        .env("TMPDIR", scratch.path());
     read_only_sandbox(shim, cwd, scratch.path())?.wrap_command(&mut command);
-    let mut child = command.spawn()?;
-    drop(command);
-
-    let mut output = [0; MAX_PATH_BYTES];
-    let length = reader.read(&mut output);
-    // This fails if the script has exited.
-    let _ = killpg(Pid::from_raw(child.id().cast_signed()), Signal::SIGKILL);
-    child.wait()?;
-    Ok(String::from_utf8_lossy(&output[..length?]).into_owned())
+    tool::read_output(command)
 }
 
 /// Returns a sandbox without a network, in which a shim finds all of its settings. `cwd` may be a
