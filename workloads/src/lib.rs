@@ -5,6 +5,7 @@
 //! lists the built-in ones. Each module imports only from those listed before it.
 //!
 //! - [`random`]: independent, labeled random streams derived from one seed.
+//! - [`language`]: the table of the languages in which programs are written.
 //! - [`fault`]: the definition of each fault, and the forms that it takes in plans and journals.
 //! - [`options`]: [`RunOptions`], the settings of a run, from command-line flags or a suite.
 //! - [`event`]: the [`Event`] stream that feeds the checks, the journal and the progress display,
@@ -28,6 +29,7 @@ pub mod checks;
 mod client;
 pub mod event;
 pub mod fault;
+pub mod language;
 pub mod loader;
 mod monitor;
 pub mod options;

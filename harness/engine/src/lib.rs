@@ -68,7 +68,8 @@ use std::collections::BTreeMap;
 use checker::history::EndReason;
 use serde::{Deserialize, Serialize};
 use workloads::checks::RunReport;
-use workloads::event::{Language, NodeEventKind, SelfReport, TrafficCounts};
+use workloads::event::{NodeEventKind, SelfReport, TrafficCounts};
+use workloads::language::Language;
 use workloads::suite::transcript::Case;
 use workloads::{Scenario, Workload};
 

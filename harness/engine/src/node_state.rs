@@ -9,9 +9,9 @@ use checker::history::{ErrorCause, OpError};
 use core::net::SocketAddr;
 use protocol::Envelope;
 use workloads::event::{
-    DropReason, Excerpt, ExitStatus, InitOutput, Language, MessageEventKind, NodeEventKind,
-    TaskOutcome,
+    DropReason, Excerpt, ExitStatus, InitOutput, MessageEventKind, NodeEventKind, TaskOutcome,
 };
+use workloads::language::Language;
 use workloads::scenario::Role;
 
 use super::context::Context;

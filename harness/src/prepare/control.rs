@@ -1,15 +1,13 @@
 //! Builds and runs a known-good program, to find out whether a runtime works in the sandbox.
-//!
-//! A control is smaller than a starter of `splitbrain new`. It needs no download and no recent
-//! version of its language, so it fails only where every submission would.
 
 use std::fmt::Display;
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
+use workloads::language::Language;
+
 use super::build::{BuildCommand, Builder, CommandError, CommandFailure};
-use super::language::Language;
 use super::project::Project;
 use super::{BuildOptions, PrepareError, PrepareErrorKind, Upload, Workspace};
 use crate::program::sandbox_policy::ScratchDir;
@@ -19,71 +17,10 @@ use crate::supervisor::ClockMode;
 /// The limit on the CPU time and the virtual time of a control.
 const RUN_LIMIT: Duration = Duration::from_secs(30);
 
-/// A program that uses the standard library, and exits with code 0.
-#[derive(Debug, PartialEq, Eq)]
-struct Control {
-    language: Language,
-    /// The commands of the toolchain. The first is the one that must be installed.
-    commands: &'static [&'static str],
-    file: &'static str,
-    code: &'static str,
-}
-
-const CONTROLS: [Control; 8] = [
-    Control {
-        language: Language::Python,
-        commands: &["python3"],
-        file: "main.py",
-        code: "import json, random, socket, threading\nprint(json.dumps(1))",
-    },
-    Control {
-        language: Language::JavaScript,
-        commands: &["node", "npm"],
-        file: "main.js",
-        code: "console.log(JSON.stringify(1))",
-    },
-    Control {
-        language: Language::Ruby,
-        commands: &["ruby"],
-        file: "main.rb",
-        code: "require 'json'\nputs [1].to_json",
-    },
-    Control {
-        language: Language::Go,
-        commands: &["go"],
-        file: "main.go",
-        code: "package main\nimport \"fmt\"\nfunc main() { fmt.Println(1) }",
-    },
-    Control {
-        language: Language::Java,
-        commands: &["javac", "java"],
-        file: "Main.java",
-        code: "public class Main {\npublic static void main(String[] args) {}\n}",
-    },
-    Control {
-        language: Language::Rust,
-        commands: &["rustc", "cargo"],
-        file: "main.rs",
-        code: "fn main() {}",
-    },
-    Control {
-        language: Language::C,
-        commands: &["cc", "gcc"],
-        file: "main.c",
-        code: "#include <stdio.h>\nint main(void) { return puts(\"1\") < 0; }",
-    },
-    Control {
-        language: Language::Cpp,
-        commands: &["c++", "g++"],
-        file: "main.cpp",
-        code: "#include <iostream>\nint main() { std::cout << 1; }",
-    },
-];
-
 /// An interpreter or a compiler for which there is a control.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Runtime {
-    control: &'static Control,
+    language: Language,
     /// The name or the path of the tool.
     command: String,
 }
@@ -97,29 +34,23 @@ impl Runtime {
             command.clone_into(&mut runtime.command);
             return Some(runtime);
         }
-        let control = CONTROLS
-            .iter()
-            .find(|control| control.commands.contains(&name))?;
-        Self::from_language(control.language)
+        Self::from_language(Language::all().find(|language| language.has_tool(name))?)
     }
 
-    pub(super) fn from_language(language: Language) -> Option<Self> {
-        let control = CONTROLS
-            .iter()
-            .find(|control| control.language == language)?;
-        Some(Self {
-            control,
-            command: control.commands[0].to_owned(),
+    pub(crate) fn from_language(language: Language) -> Option<Self> {
+        let facts = language.facts();
+        facts.toolchain.as_ref().map(|_| Self {
+            language,
+            command: facts.tools[0].to_owned(),
         })
     }
 
     /// Returns the runtimes of the source files in `dir`.
     pub(crate) fn of_project(dir: &Path) -> Vec<Self> {
         let files = Project::scan(dir).files;
-        CONTROLS
-            .iter()
-            .filter(|control| files.iter().any(|file| file.language == control.language))
-            .filter_map(|control| Self::from_language(control.language))
+        Language::all()
+            .filter(|language| files.iter().any(|file| file.language == *language))
+            .filter_map(Self::from_language)
             .collect()
     }
 
@@ -179,13 +110,11 @@ impl Runtime {
         clock: ClockMode,
         settings: &Settings,
     ) -> Result<(), PrepareError> {
-        let Control {
-            language,
-            file,
-            code,
-            ..
-        } = self.control;
-        let text = if language.is_script() {
+        let toolchain = self.language.facts().toolchain.as_ref();
+        let toolchain = toolchain.expect("a runtime has a toolchain");
+        let file = toolchain.control_file;
+        let code = toolchain.control;
+        let text = if self.language.is_script() {
             format!("#!/usr/bin/env {}\n{code}\n", self.command)
         } else {
             format!("{code}\n")

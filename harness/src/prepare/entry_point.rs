@@ -9,10 +9,11 @@ use std::path::{Path, PathBuf};
 use checker::formatting::format_truncated_list;
 use results::run_dir::walk_tree;
 use walkdir::DirEntry;
+use workloads::language::Language;
 
 use super::bundle::Bundle;
 use super::error::{PrepareError, PrepareErrorKind};
-use super::language::Language;
+use super::language::detect_language;
 use super::pattern::PathPattern;
 use super::project::{Project, SourceFile};
 use super::upload::walk;
@@ -253,7 +254,7 @@ pub(super) fn find_matching(project: &Project, pattern: &str) -> Result<SourceFi
 
 /// Fails if `file` is text that neither a recipe nor Linux can run.
 fn check_language(project: &Project, file: SourceFile) -> Result<SourceFile, PrepareError> {
-    let is_known = Language::detect_file(&project.root.join(&file.path)).is_some();
+    let is_known = detect_language(&project.root.join(&file.path)).is_some();
     if is_known || file.text.contains('\0') {
         return Ok(file);
     }
@@ -290,7 +291,7 @@ fn load_if_matching(project: &Project, glob: &PathPattern, path: &Path) -> Optio
         return None;
     }
 
-    let language = Language::detect_file(path).unwrap_or(Language::Executable);
+    let language = detect_language(path).unwrap_or(Language::Other);
     Some(project.load(relative, language))
 }
 

@@ -63,6 +63,7 @@ mod workspace;
 use std::path::{Path, PathBuf};
 
 use sandbox::lookup;
+use workloads::language::Language;
 
 use crate::program::cache::guard_build_at;
 use crate::program::fingerprint::Fingerprint;
@@ -75,7 +76,7 @@ pub(crate) use control::Runtime;
 pub(crate) use copy::{copy_project, copy_tree};
 pub use error::{PrepareError, PrepareErrorKind};
 pub(crate) use export::Export;
-use language::Language;
+use language::detect_language;
 pub(crate) use links::{UntrustedPart, refuse_outward_link};
 pub(crate) use nesting::has_document_name;
 pub use options::BuildOptions;
@@ -101,7 +102,7 @@ pub fn is_project(given: &Program, settings: &Settings) -> bool {
 /// Returns the files and directories that [`prepare_program`] may copy for the absolute path `bin`.
 pub(crate) fn source_paths(bin: &Path) -> Vec<PathBuf> {
     let (path, _) = split_entry(bin);
-    match Language::detect_file(path) {
+    match detect_language(path) {
         Some(language) if language.is_compiled() || language == Language::Shell => {
             let (uploads, _) = related_files::project_of(path, language);
             uploads
@@ -128,7 +129,7 @@ pub(crate) fn add_given_program(
     let mut uploads = Vec::new();
     if entry.is_some() || (is_project(&program, settings) && !is_in_place()) {
         uploads.push(Upload::new(path));
-    } else if let Some(language) = Language::from_extension(path)
+    } else if let Some(language) = Language::of_source(path)
         && language.is_compiled()
         && lookup::exists(path)
     {
@@ -207,8 +208,8 @@ pub async fn prepare_program(
             None => build(&[Upload::new(path)], exercise, options, settings).await?,
         }
     } else {
-        match Language::detect_file(path) {
-            None | Some(Language::Executable) => return Ok(given),
+        match detect_language(path) {
+            None | Some(Language::Other) => return Ok(given),
             Some(language) => {
                 prepare_file(
                     &resolved,

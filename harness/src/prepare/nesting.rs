@@ -4,9 +4,10 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use sandbox::lookup;
+use workloads::language::Language;
 
 use super::is_archive;
-use super::language::{Language, has_extension};
+use super::language::has_extension;
 use super::project::{Project, is_part_of_maelstrom, java_package, java_public_class, read_source};
 use super::roles::role_of;
 use crate::os::dir_entries;
@@ -87,7 +88,7 @@ pub(super) fn remove_text_extensions(dir: &Path) -> io::Result<()> {
     files.retain(|path| {
         let source = path.with_extension("");
         has_extension(path, &["txt"])
-            && Language::from_extension(&source).is_some()
+            && Language::of_source(&source).is_some()
             && !lookup::exists(source)
     });
     if !files.is_empty() && Project::scan(dir).files.is_empty() {
@@ -102,7 +103,7 @@ pub(super) fn remove_text_extensions(dir: &Path) -> io::Result<()> {
 /// single-file submissions after the student.
 pub(super) fn match_java_file_name(dir: &Path) -> io::Result<()> {
     if let [file] = &significant_entries(dir)[..]
-        && Language::from_extension(file) == Some(Language::Java)
+        && Language::of_source(file) == Some(Language::Java)
         && let Some(class) = java_public_class(&read_source(file))
     {
         fs::rename(file, dir.join(format!("{class}.java")))?;

@@ -12,9 +12,10 @@ use results::untrusted::UntrustedDir;
 use sandbox::lookup;
 use serde_json::Value;
 use walkdir::DirEntry;
+use workloads::language::{Language, is_header};
 
 use super::bundle::is_project_document;
-use super::language::{Language, has_extension};
+use super::language::detect_language;
 use super::upload::{MAX_ENTRIES, walk};
 use crate::program::{HEAD_BYTES, Shebang, find_in_own_path, read_head};
 
@@ -27,12 +28,6 @@ const MAX_TOTAL_TEXT_BYTES: usize = 16 << 20;
 const MAX_FILES: usize = 2000;
 /// Directories of third-party code.
 const DEPENDENCY_DIRS: [&str; 3] = ["node_modules", "site-packages", "vendor"];
-/// The extensions of languages that need `--build` and `--program`.
-const OTHER_LANGUAGES: [&str; 30] = [
-    "clj", "cljs", "cr", "cs", "dart", "erl", "ex", "exs", "fs", "gleam", "groovy", "hs", "jl",
-    "kt", "lisp", "lua", "ml", "nim", "odin", "php", "pl", "pony", "rkt", "roc", "scala", "scm",
-    "swift", "ts", "v", "zig",
-];
 
 /// Compiles a constant pattern on first use.
 macro_rules! static_regex {
@@ -99,7 +94,7 @@ impl Project {
         let mut other_sources = Vec::new();
         for entry in walk(root).take(MAX_ENTRIES).flatten() {
             let path = entry.path().strip_prefix(root).unwrap_or(root);
-            if has_extension(path, &["h", "hpp"])
+            if is_header(path)
                 && let Some(dir) = path.parent()
             {
                 project.header_dirs.insert(dir.to_owned());
@@ -120,9 +115,9 @@ impl Project {
                 if let Some(file) = project.declared_entry(path) {
                     project.declared.push(file);
                 }
-            } else if has_extension(path, &OTHER_LANGUAGES) && !has_own_interpreter(entry.path()) {
+            } else if is_foreign_source(path) && !has_own_interpreter(entry.path()) {
                 other_sources.push(path.to_owned());
-            } else if let Some(language) = Language::detect_file(entry.path()) {
+            } else if let Some(language) = detect_language(entry.path()) {
                 let file = project.load(path, language);
                 if language.is_script() || language.is_compiled() {
                     total_bytes += file.text.len();
@@ -215,7 +210,7 @@ impl Project {
             .collect();
 
         let may_be_build_output = |path: &&PathBuf| {
-            Language::from_extension(path) == Some(Language::JavaScript)
+            Language::of_source(path) == Some(Language::JavaScript)
                 && package["scripts"]["build"].is_string()
         };
         let existing = paths.iter().find(|path| self.is_file(path));
@@ -337,7 +332,7 @@ impl SourceFile {
 
     /// Returns whether the file is a script for an interpreter without a recipe, such as Deno.
     pub(super) fn is_other_script(&self) -> bool {
-        self.language == Language::Executable && self.text.starts_with("#!")
+        self.language == Language::Other && self.text.starts_with("#!")
     }
 
     /// Returns whether the file is a shell script that may start a node, and not the tests.
@@ -345,6 +340,11 @@ impl SourceFile {
         let test_command = static_regex!(r"(maelstrom|splitbrain)\S* (test|grade|serve)");
         self.language == Language::Shell && !test_command.is_match(&self.text)
     }
+}
+
+/// Returns whether `path` is in a language that needs `--build` and `--program`.
+fn is_foreign_source(path: &Path) -> bool {
+    Language::from_extension(path).is_some_and(|language| !language.has_recipe())
 }
 
 /// Returns whether the `#!` line of a file names an installed interpreter that has no recipe.

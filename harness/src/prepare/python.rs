@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use serde_json::Value;
+use workloads::language::Language;
 
-use super::language::Language;
 use super::project::{Project, SourceFile, python_top_level_imports};
 
 /// The needs in the nearest `pyproject.toml` and `requirements.txt`.

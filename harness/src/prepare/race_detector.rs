@@ -3,10 +3,11 @@
 use std::path::Path;
 
 use tokio::sync::OnceCell;
+use workloads::language::Language;
 
 use super::build::shell_program;
 use super::control::run_in_empty_dir;
-use super::language::Language;
+use super::language::detect_language;
 use super::project::Project;
 use super::{BuildOptions, PrepareError, ProjectFile, Runtime, Upload, build};
 use crate::program::sandbox_policy::{has_dynamic_symbol, has_shadow_memory};
@@ -112,8 +113,8 @@ pub(super) fn find_build(
 /// Returns the language of a source file, or of the output of the project's own build command, if
 /// that language has a detector.
 fn detected_language(root: &Path, entry: &Path) -> Option<Language> {
-    let mut language = Language::detect_file(&root.join(entry))?;
-    if language == Language::Executable {
+    let mut language = detect_language(&root.join(entry))?;
+    if language == Language::Other {
         ProjectFile::load(root).ok()?.build?;
         let files = Project::scan(root).files;
         language = files

@@ -5,8 +5,9 @@ use std::path::{Path, PathBuf};
 use results::run_dir::walk_tree;
 use sandbox::lookup;
 use walkdir::DirEntry;
+use workloads::language::{Language, is_header};
 
-use super::language::{Language, has_extension};
+use super::language::has_extension;
 use super::project::{java_package, read_source};
 use super::upload::{MAX_ENTRIES, Upload, decode_name};
 use crate::program::files::classify_walked;
@@ -50,7 +51,7 @@ fn nearby_files(dir: &Path, language: Language) -> Vec<PathBuf> {
         MAX_DEPTH
     };
     let is_library = |path: &Path| match language {
-        Language::C | Language::Cpp => has_extension(path, &["h", "hpp", "c"]),
+        Language::C | Language::Cpp => is_header(path) || has_extension(path, &["c"]),
         Language::Java => has_extension(path, &["jar"]),
         Language::Shell => !is_shared_dir,
         _ => false,
@@ -65,7 +66,7 @@ fn nearby_files(dir: &Path, language: Language) -> Vec<PathBuf> {
         .flatten()
         .filter(|entry| entry.file_type().is_file())
         .map(DirEntry::into_path)
-        .filter(|path| Language::from_extension(path) == Some(language) || is_library(path))
+        .filter(|path| Language::of_source(path) == Some(language) || is_library(path))
         .collect()
 }
 

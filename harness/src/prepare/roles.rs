@@ -9,9 +9,9 @@ use std::{fs, io};
 
 use results::run_dir::remove_tree;
 use sandbox::lookup;
+use workloads::language::Language;
 
 use super::copy_tree;
-use super::language::Language;
 use super::project::Project;
 
 /// Creates the `expected_dirs` that the copy at `root` lacks. Changes nothing unless there is a

@@ -9,9 +9,10 @@ use results::run_dir::{open_regular_file, walk_tree};
 use sandbox::lookup;
 use serde::{Deserialize, Serialize};
 use walkdir::DirEntry;
+use workloads::language::{Language, is_header};
 
 use super::archive::{Entry, is_archive, read_archive};
-use super::language::{Language, has_extension};
+use super::language::is_typescript;
 use super::nesting::has_document_name;
 use super::stage::Quota;
 use crate::program::Settings;
@@ -141,7 +142,7 @@ pub(crate) fn hash_contents(uploads: &[Upload], settings: &Settings) -> String {
 
 /// Returns whether `name` has the extension of a programming language.
 pub(crate) fn is_source_name(name: &Path) -> bool {
-    Language::from_extension(name).is_some()
+    Language::of_source(name).is_some()
 }
 
 /// Converts a file name to a string. A name that is not UTF-8 is read as Latin-1.
@@ -172,17 +173,15 @@ pub(super) fn walk(root: &Path) -> impl Iterator<Item = Result<DirEntry, walkdir
 
 /// Returns the files below `dir` that a compiler reads.
 pub(crate) fn compiled_sources(dir: &Path) -> impl Iterator<Item = PathBuf> {
-    let manifests = [
-        "CMakeLists.txt",
-        "Cargo.lock",
-        "Cargo.toml",
-        "Makefile",
-        "go.mod",
-        "pom.xml",
-    ];
+    let mut manifests = Vec::<&str>::new();
+    for language in Language::all().filter(|language| language.is_compiled()) {
+        manifests.extend(language.facts().manifests);
+        manifests.extend(language.facts().ignored_manifests);
+    }
     let is_compiled = move |path: &PathBuf| {
-        Language::from_extension(path).is_some_and(Language::is_compiled)
-            || has_extension(path, &["h", "hpp", "ts"])
+        Language::of_source(path).is_some_and(Language::is_compiled)
+            || is_header(path)
+            || is_typescript(path)
             || manifests.iter().any(|name| path.ends_with(name))
     };
     walk(dir)

@@ -8,13 +8,13 @@ use std::path::{Path, PathBuf};
 use results::quote::strip_ansi;
 use results::run_dir::{PROGRAMS_DIR, remove_tree};
 use sandbox::lookup;
+use workloads::language::Language;
 
 use super::build::{BuildCommand, Builder, CacheEntry, Dependencies, shell_program};
 use super::candidates::Candidates;
 use super::control::{Runtime, confirm_build_error};
 use super::error::{PrepareError, PrepareErrorKind};
 use super::failure::{classify_failure, machine_error};
-use super::language::Language;
 use super::nesting::{lone_archive, match_java_file_name, remove_text_extensions, step_into};
 use super::options::BuildOptions;
 use super::project::Project;
@@ -208,7 +208,7 @@ impl Workspace {
     /// Lists the files, or only the output of a custom build if there is any.
     fn scan(&self, options: &BuildOptions) -> Project {
         let mut project = Project::scan(&self.root);
-        let is_built = |language| matches!(language, Language::Executable | Language::Jar);
+        let is_built = |language| matches!(language, Language::Other | Language::Jar);
         if self.custom_build(options).is_some()
             && project.files.iter().any(|file| is_built(file.language))
         {
@@ -280,7 +280,7 @@ impl Workspace {
         match self.build_without_control(recipe, options).await {
             Ok(program) => Ok(program),
             Err(error) => {
-                let language = Language::from_extension(&recipe.entry);
+                let language = Language::of_source(&recipe.entry);
                 let runtimes = Vec::from_iter(language.and_then(Runtime::from_language));
                 Err(confirm_build_error(error, runtimes, &self.settings).await)
             }

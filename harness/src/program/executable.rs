@@ -4,6 +4,8 @@ use std::fs;
 use std::io::Read;
 use std::path::Path;
 
+use workloads::language::Language;
+
 use crate::os::dir_entries;
 
 const ELF_MAGIC: &[u8] = b"\x7fELF";
@@ -35,20 +37,16 @@ pub(crate) fn is_executable_format(head: &[u8]) -> bool {
 }
 
 /// Suggests a shebang line for a script, based on its file extension.
-pub(super) fn suggest_shebang(file: &Path, head: &[u8]) -> Option<&'static str> {
+pub(super) fn suggest_shebang(file: &Path, head: &[u8]) -> Option<String> {
     if !is_text(head) {
         return None;
     }
 
-    match file.extension()?.to_str()? {
-        "py" => Some("#!/usr/bin/env python3"),
-        "js" | "mjs" | "cjs" => Some("#!/usr/bin/env node"),
-        "rb" => Some("#!/usr/bin/env ruby"),
-        "sh" => Some("#!/bin/sh"),
-        "pl" => Some("#!/usr/bin/env perl"),
-        "lua" => Some("#!/usr/bin/env lua"),
-        _ => None,
-    }
+    let interpreter = Language::from_extension(file)?
+        .facts()
+        .interpreters
+        .first()?;
+    Some(format!("#!/usr/bin/env {interpreter}"))
 }
 
 fn is_text(head: &[u8]) -> bool {

@@ -2,58 +2,28 @@
 
 use std::path::Path;
 
-use workloads::event::Language;
+use workloads::language::Language;
 
 use super::file_head::read_head;
 use super::{Program, Shebang};
-
-/// The file extensions and interpreter names that identify each language.
-const LANGUAGES: &[(Language, &[&str])] = &[
-    (Language::Python, &["py", "python", "pypy"]),
-    (
-        Language::JavaScript,
-        &[
-            "js", "mjs", "cjs", "ts", "node", "nodejs", "deno", "bun", "npx", "tsx",
-        ],
-    ),
-    (Language::Go, &["go"]),
-    (Language::Ruby, &["rb", "ruby", "jruby"]),
-    (Language::C, &["c", "gcc"]),
-    (Language::Cpp, &["cpp", "cc", "cxx"]),
-    (
-        Language::Java,
-        &["java", "jar", "kt", "kotlin", "scala", "clj"],
-    ),
-    (Language::Rust, &["rs", "cargo"]),
-    (Language::Perl, &["pl", "perl"]),
-    (Language::Awk, &["awk", "gawk", "mawk"]),
-    (Language::Shell, &["sh", "bash", "dash", "zsh"]),
-    (Language::Lua, &["lua", "luajit"]),
-    (Language::CSharp, &["cs", "csx", "fsx", "dotnet"]),
-];
 
 /// Detects the language of `program` from its file extension, its shebang line, an interpreter
 /// name, or a file in `args`.
 fn detect_language(program: &Path, first_line: Option<&str>, args: &[String]) -> Option<Language> {
     let file_kind = extension(program).or_else(|| first_line.and_then(shebang_interpreter));
-    if let Some(language) = file_kind.as_deref().and_then(find_language) {
+    if let Some(language) = file_kind.as_deref().and_then(Language::from_word) {
         return Some(language);
     }
-    if let Some(language) = interpreter_name(program).as_deref().and_then(find_language) {
+    if let Some(language) = interpreter_name(program)
+        .as_deref()
+        .and_then(Language::from_word)
+    {
         return Some(language);
     }
 
     args.iter()
         .filter_map(|arg| extension(Path::new(arg)))
-        .find_map(|extension| find_language(&extension))
-}
-
-/// Returns the language with this file extension or interpreter name.
-fn find_language(name: &str) -> Option<Language> {
-    LANGUAGES
-        .iter()
-        .find(|(_, names)| names.contains(&name))
-        .map(|(language, _)| *language)
+        .find_map(|extension| Language::from_word(&extension))
 }
 
 impl Program {
@@ -72,8 +42,7 @@ fn extension(path: &Path) -> Option<String> {
     Some(path.extension()?.to_str()?.to_lowercase())
 }
 
-/// Returns the unversioned name of an installed interpreter, such as `python` for `python3.12` or
-/// `/usr/bin/python3`.
+/// Returns the name of an installed interpreter, such as `python3` for `/usr/bin/python3`.
 ///
 /// Only bare names and files in a `bin` or `shims` directory count. A file named `node` elsewhere
 /// is more likely a student's program than Node.js.
@@ -87,12 +56,10 @@ fn interpreter_name(path: &Path) -> Option<String> {
         return None;
     }
 
-    let name = path.file_name()?.to_str()?;
-    let is_version_part = |character: char| matches!(character, '0'..='9' | '.' | '-');
-    Some(name.trim_end_matches(is_version_part).to_lowercase())
+    Some(path.file_name()?.to_str()?.to_lowercase())
 }
 
-/// Returns the interpreter name in a shebang line, such as `python` for
+/// Returns the interpreter name in a shebang line, such as `python3` for
 /// `#!/usr/bin/env -S python3 -u`.
 fn shebang_interpreter(line: &str) -> Option<String> {
     interpreter_name(Path::new(Shebang::parse(line)?.command))
@@ -104,7 +71,8 @@ mod tests {
 
     fn hint(program: &str, args: &[&str], first_line: Option<&str>) -> Option<&'static str> {
         let args: Vec<String> = args.iter().map(|arg| (*arg).to_owned()).collect();
-        detect_language(Path::new(program), first_line, &args).map(Language::flush_hint)
+        detect_language(Path::new(program), first_line, &args)
+            .map(|language| language.facts().flush_hint)
     }
 
     #[test]

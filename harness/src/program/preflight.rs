@@ -134,7 +134,7 @@ fn check_format(file: &Path, settings: &Settings) -> Result<(), StartError> {
             return Ok(());
         }
         return Err(StartError::UnknownFormat {
-            suggested_shebang: suggest_shebang(&file, &head).map(str::to_owned),
+            suggested_shebang: suggest_shebang(&file, &head),
             file,
         });
     }

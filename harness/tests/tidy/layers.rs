@@ -18,8 +18,8 @@ const LAYERS: &[(&str, &str)] = &[
     ),
     (
         "workloads",
-        "random fault options event timeline syntax client monitor rules workload checks builtin \
-         loader suite campaign",
+        "random language fault options event timeline syntax client monitor rules workload checks \
+         builtin loader suite campaign",
     ),
     (
         "harness",

@@ -3,8 +3,8 @@
 use checker::formatting::format_list;
 
 use super::{
-    Excerpt, Exchange, ExitStatus, ExitSummary, FormatMistake, InitOutput, Language, OutputTail,
-    Problem, ProblemEvent, ServerStage, Symptom,
+    Excerpt, Exchange, ExitStatus, ExitSummary, FormatMistake, InitOutput, OutputTail, Problem,
+    ProblemEvent, ServerStage, Symptom,
 };
 
 const NO_LEADER_HINT: &str =
@@ -198,7 +198,7 @@ impl ProblemEvent {
                 format!(
                     "{}: {}.",
                     general.trim_end_matches('.'),
-                    language.stderr_hint()
+                    language.facts().stderr_hint
                 )
             }
             Symptom::Storm(storm) => storm.hint().unwrap_or(general).to_owned(),
@@ -414,7 +414,7 @@ impl InitOutput {
                 "The usual cause is buffered output: {}. Also check that the program handles init \
                  without waiting for the end of its input. If the program starts slowly, raise \
                  --init-timeout.",
-                language.map_or(FLUSH_HINT, Language::flush_hint)
+                language.map_or(FLUSH_HINT, |language| language.facts().flush_hint)
             ),
             Self::Unterminated(_) => {
                 "End every message with a newline (\\n), then flush stdout.".to_owned()

@@ -8,7 +8,6 @@ mod check;
 mod describe;
 mod excerpt;
 mod exit;
-mod language;
 mod node;
 mod note;
 mod output;
@@ -35,7 +34,6 @@ pub use check::{
 };
 pub use excerpt::Excerpt;
 pub use exit::{BuildFailure, ExitStatus, ExitSummary, ResourceLimit, SandboxRestriction};
-pub use language::Language;
 pub use node::{NodeEvent, NodeEventKind, ProblemEvent};
 pub use note::{DropReason, MessageNote};
 pub use output::{KnownError, OutputTail, is_compiler_error};

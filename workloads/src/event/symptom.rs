@@ -3,7 +3,8 @@
 use protocol::{EnvelopeError, Expected};
 use serde::{Deserialize, Serialize};
 
-use super::{BuildFailure, Excerpt, ExitSummary, Language, OutputTail, StartError, Storm};
+use super::{BuildFailure, Excerpt, ExitSummary, OutputTail, StartError, Storm};
+use crate::language::Language;
 
 /// The observation behind a [`Problem`](super::Problem). Where a symptom can stand for several
 /// problems, the problem tells them apart.

@@ -4,6 +4,7 @@ use std::io::ErrorKind;
 
 use nix::sys::resource::{Resource, getrlimit, rlim_t};
 use results::Exit;
+use workloads::language::Language;
 
 use crate::cli::FatalError;
 use crate::cli::output::{Output, Row};
@@ -14,18 +15,6 @@ use crate::program::sandbox_policy::{Isolation, Trust};
 use crate::supervisor::ClockMode;
 use crate::supervisor::cancellation::RunLimits;
 use crate::workers::{Executor, LimitFlags};
-
-/// Language runtimes that node programs often need, as (command, Debian package).
-const INTERPRETERS: &[(&str, &str)] = &[
-    ("python3", "python3"),
-    ("node", "nodejs"),
-    ("go", "golang-go"),
-    ("ruby", "ruby"),
-    ("javac", "default-jdk"),
-    ("rustc", "rustc"),
-    ("cc", "gcc"),
-    ("c++", "g++"),
-];
 
 /// The estimated number of file descriptors that the harness needs for itself.
 const HARNESS_DESCRIPTORS: rlim_t = 40;
@@ -45,9 +34,13 @@ pub(crate) fn run(output: &Output) -> Result<Exit, FatalError> {
     let settings = LimitFlags::without_arguments()?.init_sandbox(&[])?;
     let settings = settings.with_trust(Trust::Graded)?;
     let mut executor = Executor::new(RunLimits::default(), None, *output, &settings)?;
-    for (program, package) in INTERPRETERS {
-        rows.push(probe_interpreter(program, package));
-        let runtime = Runtime::from_command(program).expect("each has a control");
+    for language in Language::all() {
+        let facts = language.facts();
+        let Some(toolchain) = &facts.toolchain else {
+            continue;
+        };
+        rows.push(probe_interpreter(facts.tools[0], toolchain.package));
+        let runtime = Runtime::from_language(language).expect("it has a toolchain");
         let control =
             executor.block_on(async |_, settings| runtime.check(ClockMode::Auto, settings).await);
         executor.check_signal()?;

@@ -9,7 +9,8 @@ use results::quote::escape_and_truncate_end;
 use results::run_dir::{JournalLine, JournalReader};
 use vtime::{Debuggee, Runtime};
 use workloads::Event;
-use workloads::event::{Language, MessageEvent, MessageEventKind};
+use workloads::event::{MessageEvent, MessageEventKind};
+use workloads::language::Language;
 use workloads::scenario::Role;
 
 use super::backend::VirtualBackend;

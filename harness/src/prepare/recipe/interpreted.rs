@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use sandbox::lookup;
+use workloads::language::Language;
 
 use super::{BuildStep, is_installed, output_dir};
 use crate::prepare::build::Dependencies;
-use crate::prepare::language::Language;
 use crate::prepare::project::{Project, SourceFile, python_top_level_imports};
 use crate::prepare::python::PythonNeeds;
 use crate::program::{Program, Settings, Shebang};
@@ -70,14 +70,10 @@ fn installed_interpreter<'a>(shebang: &Shebang<'a>, settings: &Settings) -> Opti
 
 /// Returns the interpreter for a file without a usable shebang line.
 fn default_interpreter(language: Language, settings: &Settings) -> &'static str {
-    match language {
-        Language::Python => "python3",
-        Language::JavaScript => "node",
-        Language::Ruby => "ruby",
-        Language::Jar => "java",
-        _ if is_installed("bash", settings) => "bash",
-        _ => "sh",
+    if language == Language::Shell && is_installed("bash", settings) {
+        return "bash";
     }
+    language.facts().tools[0]
 }
 
 /// Returns the arguments that run `entry` as a module, if it has a relative import or imports from

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
+use workloads::language::Language;
+
 use super::{BuildStep, with_modules};
-use crate::prepare::language::Language;
 use crate::prepare::project::{Project, SourceFile, java_main_class, java_package};
 use crate::program::environment::env_var;
 use crate::program::{Program, Settings};

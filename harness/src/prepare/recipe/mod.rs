@@ -7,10 +7,10 @@ mod native;
 use std::path::{Path, PathBuf};
 
 use workloads::event::StartError;
+use workloads::language::Language;
 
 use super::build::Dependencies;
 use super::error::{PrepareError, PrepareErrorKind};
-use super::language::Language;
 use super::project::{Project, SourceFile};
 use crate::program::sandbox_policy::submission_root;
 use crate::program::{
@@ -73,7 +73,6 @@ impl Recipe {
         let path = project.root.join(&entry.path);
         let out = output_dir(&project.root, &entry.path);
         let mut program = match entry.language {
-            Language::Executable => Program::new(path, &[]),
             Language::Python if let Some(args) = python_module(project, entry) => {
                 interpreter(entry.language, &entry.text, &args, settings)
             }
@@ -91,18 +90,19 @@ impl Recipe {
                 Program::new(out.join("node"), &[])
             }
             Language::Java => java_command(entry, &out, settings),
+            _ => Program::new(path, &[]),
         };
         let folder = submission_root(&project.root).unwrap_or(&project.root);
         program.folder = Some(folder.to_owned());
 
         let build = match entry.language {
-            Language::Executable | Language::Ruby | Language::Shell | Language::Jar => None,
             Language::Python => python_step(project, entry, &program),
             Language::JavaScript => npm_step(project, entry),
             Language::Go => Some(go_step(project, entry)),
             Language::Rust => Some(rust_step(project, entry)),
             Language::C | Language::Cpp => Some(c_step(project, entry, settings)),
             Language::Java => Some(java_step(project, entry)),
+            _ => None,
         };
 
         if program.unknown_interpreter.is_some() && build.is_none() {

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use serde_json::Value;
+use workloads::language::Language;
 
 use super::{BuildStep, is_installed, with_modules};
 use crate::prepare::build::Dependencies;
-use crate::prepare::language::Language;
 use crate::prepare::project::{Project, SourceFile};
 use crate::program::Settings;
 

@@ -1,15 +1,13 @@
 //! Reads the imports of Python, JavaScript and Ruby files.
 
 use regex::Regex;
+use workloads::language::Language;
 
-use crate::prepare::language::Language;
 use crate::prepare::project::static_regex;
 
 /// The way in which a language imports modules.
 pub(super) struct Loader {
     pub(super) language: Language,
-    /// The interpreter, unless the command names one.
-    pub(super) interpreter: &'static str,
     pub(super) script_flag: &'static str,
     /// A script that prints each module among its arguments that cannot be loaded.
     pub(super) script: &'static str,
@@ -24,7 +22,6 @@ pub(super) struct Loader {
 pub(super) static LOADERS: [Loader; 3] = [
     Loader {
         language: Language::Python,
-        interpreter: "python3",
         script_flag: "-c",
         script: include_str!("find_missing.py"),
         parse_line: python_imports,
@@ -33,7 +30,6 @@ pub(super) static LOADERS: [Loader; 3] = [
     },
     Loader {
         language: Language::JavaScript,
-        interpreter: "node",
         script_flag: "-e",
         script: include_str!("find_missing.js"),
         parse_line: javascript_imports,
@@ -42,7 +38,6 @@ pub(super) static LOADERS: [Loader; 3] = [
     },
     Loader {
         language: Language::Ruby,
-        interpreter: "ruby",
         script_flag: "-e",
         script: include_str!("find_missing.rb"),
         parse_line: ruby_imports,
@@ -106,8 +101,9 @@ pub(super) fn normalize(name: &str) -> String {
 /// Removes the leading dots and the extension of a relative import.
 fn module_name(import: &str) -> &str {
     let name = import.trim_start_matches(['.', '/']);
+    let has_extension = Language::of_source(name.as_ref()).is_some_and(Language::is_script);
     match name.rsplit_once('.') {
-        Some((stem, "js" | "cjs" | "mjs" | "rb")) if name != import => stem,
+        Some((stem, _)) if has_extension && name != import => stem,
         _ => name,
     }
 }

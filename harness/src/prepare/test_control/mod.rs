@@ -20,10 +20,10 @@ use std::path::{Path, PathBuf};
 use results::run_dir::walk_tree;
 use sandbox::lookup;
 use workloads::Scenario;
+use workloads::language::Language;
 use workloads::scenario::{Layout, Variables};
 
 use super::control::{machine_error, run_in_empty_dir};
-use super::language::Language;
 use super::{PrepareError, PrepareErrorKind};
 use crate::program::{Grant, Program, Settings};
 use imports::{LOADERS, Loader};
@@ -77,7 +77,7 @@ impl<'a> CourseTests<'a> {
             let path = entry.path().strip_prefix(submission);
             let path = path.expect("the walk stays below its top");
             let is_dir = entry.file_type().is_dir();
-            let is_code = is_dir || Language::from_extension(path).is_some();
+            let is_code = is_dir || Language::of_source(path).is_some();
             if is_code && !self.scenario.replaces(path, is_dir) {
                 entries.push(path.to_owned());
             }

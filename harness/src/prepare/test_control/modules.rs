@@ -6,8 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use workloads::language::Language;
+
 use super::imports::{Import, Loader, normalize};
-use crate::prepare::language::Language;
 
 /// The teacher's files in one language.
 pub(super) struct TestFiles<'a> {
@@ -24,7 +25,7 @@ impl<'a> TestFiles<'a> {
     ) -> Self {
         let mut imports = Vec::new();
         for (path, text) in given {
-            if Language::from_extension(path) == Some(loader.language) {
+            if Language::of_source(path) == Some(loader.language) {
                 imports.extend(loader.imports(text));
             }
         }

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use workloads::language::Language;
+
 use super::imports::Loader;
-use crate::prepare::language::Language;
 use crate::prepare::project::static_regex;
 use crate::program::{Settings, find_in_path, shebang_interpreters};
 
@@ -95,7 +96,7 @@ pub(super) fn find(command: &[String], files: &BTreeMap<PathBuf, String>) -> Vec
 /// Returns whether `command` runs the shell commands in the file at `path`.
 fn is_started_script(path: &Path, command: &[String]) -> bool {
     let is_named = |word: &String| Path::new(word).file_name() == path.file_name();
-    let is_shell_script = Language::from_extension(path) == Some(Language::Shell);
+    let is_shell_script = Language::of_source(path) == Some(Language::Shell);
     let is_read_by_wrapper = WRAPPERS.iter().any(|(wrapper, names)| {
         command[0] == *wrapper && names.iter().any(|name| path.ends_with(name))
     });
@@ -151,5 +152,6 @@ pub(super) fn find_interpreter(
             return Some(interpreter.display().to_string());
         }
     }
-    locate(loader.interpreter).map(|_| loader.interpreter.to_owned())
+    let usual = loader.language.facts().interpreters[0];
+    locate(usual).map(|_| usual.to_owned())
 }

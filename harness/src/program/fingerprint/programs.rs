@@ -7,6 +7,7 @@ use std::io;
 use std::path::Path;
 
 use sandbox::lookup;
+use workloads::language::Language;
 
 use super::contents::is_own_binary;
 use super::outputs::{FileId, recorded_outputs};
@@ -15,18 +16,6 @@ use crate::program::sandbox_policy::{
     extra_input_paths, input_variables, is_in_search_path, is_shared, is_system_path,
 };
 use crate::program::{Grant, Program, Settings, find_in_path, read_head, shebang_interpreters};
-
-/// The extensions of files, with the programs that may build or run them.
-const TOOLCHAINS: [(&[&str], &[&str]); 8] = [
-    (&["py"], &["python3"]),
-    (&["js", "mjs", "cjs", "ts"], &["node", "npm"]),
-    (&["rb"], &["ruby"]),
-    (&["sh"], &["sh", "bash"]),
-    (&["go"], &["go"]),
-    (&["rs"], &["cargo", "rustc"]),
-    (&["java", "jar"], &["java", "javac", "mvn"]),
-    (&["c", "cpp", "cc", "cxx"], &["cc", "c++", "make", "cmake"]),
-];
 
 /// Splits an argument, which may be a shell script or a list, into the words that could name
 /// inputs.
@@ -98,21 +87,16 @@ impl Fingerprint {
 
     /// Adds the toolchains of all languages, for sources that cannot be listed.
     pub(crate) fn add_all_toolchains(&mut self) {
-        for tool in TOOLCHAINS.iter().flat_map(|(_, tools)| *tools) {
+        for tool in Language::all().flat_map(|language| language.facts().tools) {
             self.add_tool(tool);
         }
     }
 
     /// Adds the programs that may build or run `file`.
     pub(super) fn add_toolchain(&mut self, file: &Path) {
-        let Some(extension) = file.extension() else {
-            return;
-        };
-        for (extensions, tools) in TOOLCHAINS {
-            if extensions.iter().any(|known| extension == *known) {
-                for tool in tools {
-                    self.add_tool(tool);
-                }
+        if let Some(language) = Language::from_extension(file) {
+            for tool in language.facts().tools {
+                self.add_tool(tool);
             }
         }
     }

@@ -8,6 +8,7 @@ use std::{env, fs, io};
 use nix::unistd::{AccessFlags, access};
 use results::untrusted::UntrustedDir;
 use sandbox::{Access, TMP_DIRS, View, lookup};
+use workloads::language::Language;
 
 use super::Trust;
 use super::env_vars::{python_user_base, runtime_dirs};
@@ -18,16 +19,6 @@ use crate::program::environment::env_var;
 use crate::program::files::private_paths;
 use crate::program::{Grant, Program, Settings, find_in_path, shebang_interpreters};
 
-/// Executables in `PATH` that are often symlinks into an installation elsewhere.
-const RUNTIMES: [&str; 7] = [
-    "go",
-    "java",
-    "node",
-    "python",
-    "python3",
-    "ruby",
-    "splitbrain",
-];
 /// Directories next to `bin` or `shims` that identify a runtime installation.
 const INSTALLATION_MARKERS: [&str; 4] = ["installs", "lib", "libexec", "versions"];
 
@@ -56,7 +47,9 @@ fn build_base_view(settings: &Settings) -> View {
         view.set_access(Access::Read, [dir]);
     }
 
-    for name in RUNTIMES {
+    // These are often symlinks into an installation elsewhere.
+    let tools = Language::all().flat_map(|language| language.facts().tools);
+    for name in tools.chain(&["python", "splitbrain"]) {
         if let Some(runtime) = find_in_path(Path::new(name), Path::new("/"), settings) {
             add_interpreter(&mut view, &runtime);
         }
@@ -301,8 +294,7 @@ fn add_interpreter(view: &mut View, interpreter: &Path) {
         return;
     };
     let name = real.file_name().unwrap_or_default().to_string_lossy();
-    let is_version_part = |character: char| character == '.' || character.is_numeric();
-    if !RUNTIMES.contains(&name.trim_end_matches(is_version_part)) {
+    if name != "splitbrain" && !Language::all().any(|language| language.has_tool(&name)) {
         return;
     }
 

@@ -14,7 +14,7 @@ use std::{env, fs};
 use super::is_executable_file;
 use super::sandbox_policy::is_system_path;
 use crate::os::dir_entries;
-use query::{RUNTIMES, locate_runtime};
+use query::{locate_runtime, runtimes};
 
 /// The name of each version manager, and the file in which a project selects its version.
 const MANAGERS: [(&str, &str); 3] = [
@@ -48,7 +48,7 @@ pub(super) fn resolve_shims(path: &OsStr, cwd: &Path) -> OsString {
 /// Returns the directories of the runtimes in `shims` that none of the `earlier` directories has.
 fn query_shims(shims: &Path, earlier: &[PathBuf], cwd: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
-    for (name, script) in RUNTIMES {
+    for (name, script) in runtimes() {
         let has_runtime = |dir: &PathBuf| is_executable_file(&dir.join(name));
         if has_runtime(&shims.to_owned()) && !earlier.iter().any(has_runtime) {
             found.extend(locate_runtime(&shims.join(name), script, cwd));
@@ -61,9 +61,7 @@ fn query_shims(shims: &Path, earlier: &[PathBuf], cwd: &Path) -> Vec<PathBuf> {
 /// Returns whether a command that was found in the resolved `PATH` is the shim of a runtime. That
 /// shim has then failed in the user's directory.
 pub(super) fn is_broken_shim(file: &Path) -> bool {
-    RUNTIMES
-        .iter()
-        .any(|(name, _)| file.ends_with(Path::new("shims").join(name)))
+    runtimes().any(|(name, _)| file.ends_with(Path::new("shims").join(name)))
 }
 
 /// Returns the `bin` directory that a directory of `shims` stands for.

@@ -4,29 +4,19 @@ use std::path::{Path, PathBuf};
 use std::{env, io};
 
 use sandbox::{Access, Layers, Policy, Sandbox, View};
+use workloads::language::Language;
 
 use crate::os::tool;
 
-/// The command of each runtime, and a script that prints the real executable of the shim `$0`.
-pub(super) const RUNTIMES: [(&str, &str); 7] = [
-    ("python3", PYTHON_SCRIPT),
-    ("python", PYTHON_SCRIPT),
-    ("node", r#""$0" -p process.execPath"#),
-    ("ruby", r#""$0" -e 'puts RbConfig.ruby'"#),
-    (
-        "go",
-        r#"root=$(GOTOOLCHAIN=local "$0" env GOROOT) && echo "$root/bin/go""#,
-    ),
-    (
-        "java",
-        r#""$0" -XshowSettings -version 2>&1 | sed -n 's,^ *java.home = \(.*\),\1/bin/java,p'"#,
-    ),
-    (
-        "rustc",
-        r#"root=$("$0" --print sysroot) && echo "$root/bin/rustc""#,
-    ),
-];
-const PYTHON_SCRIPT: &str = r#""$0" -c 'import sys; print(sys.executable)'"#;
+/// Iterates over the command of each runtime, with a script that prints the real executable of the
+/// shim `$0`.
+pub(super) fn runtimes() -> impl Iterator<Item = (&'static str, &'static str)> {
+    let toolchains = Language::all().flat_map(|language| &language.facts().toolchain);
+    toolchains.flat_map(|toolchain| {
+        let shims = toolchain.shims.iter();
+        shims.map(|&shim| (shim, toolchain.locate_script))
+    })
+}
 
 /// Returns the directory of the runtime that `shim` selects in `cwd`, or `None` if it fails.
 pub(super) fn locate_runtime(shim: &Path, script: &str, cwd: &Path) -> Option<PathBuf> {

@@ -17,7 +17,7 @@ use engine::{ScriptEnd, Setup};
 use results::document::{StopReason, UncaughtError, conclude};
 use results::run_dir::remove_result;
 use workloads::checks::worst_self_report;
-use workloads::event::{ExitStatus, Language, StartError};
+use workloads::event::{ExitStatus, StartError};
 use workloads::random::Seed;
 use workloads::suite::transcript::{Case, TranscriptResult};
 use workloads::{RunOptions, resolve_scenario};
@@ -129,7 +129,9 @@ pub async fn run_transcript(
         termination: &termination,
         output: &output,
         stderr_tail: &stderr_tail,
-        flush_hint: program.language().map(Language::flush_hint),
+        flush_hint: program
+            .language()
+            .map(|language| language.facts().flush_hint),
     };
     let report = worst_self_report(outcome.report.checks);
     outcome.report.checks = vec![case_outcome.to_check(&result)];

@@ -116,7 +116,7 @@ async fn suggests_missing_shebang() {
         ("node.py", "#!/usr/bin/env python3"),
         ("node.js", "#!/usr/bin/env node"),
         ("node.rb", "#!/usr/bin/env ruby"),
-        ("node.sh", "#!/bin/sh"),
+        ("node.sh", "#!/usr/bin/env sh"),
     ];
 
     for (name, shebang) in table {

@@ -8,12 +8,11 @@ use std::path::Path;
 
 use super::template::{Template, variable_names};
 use super::{Layout, Scenario, Variables};
+use crate::language::Language;
 use crate::syntax::toml_file::{TableCursor, TomlFile};
 
 /// The variable for the directory of a process's copies.
 pub const FILES_VARIABLE: &str = "files";
-/// The extensions by which the script of a command is recognized.
-const SCRIPT_EXTENSIONS: [&str; 7] = ["cjs", "js", "mjs", "pl", "py", "rb", "sh"];
 /// The characters around a file name inside a word, such as a shell command or `--file=NAME`.
 const SEPARATORS: &[char] = &[
     ' ', '\t', '\n', '=', ':', ';', '<', '>', '&', '|', '(', ')', '`', '\'', '"',
@@ -324,8 +323,8 @@ fn split_command(command: &[String]) -> impl Iterator<Item = &str> {
 }
 
 pub(super) fn has_script_extension(name: &str) -> bool {
-    name.rsplit_once('.')
-        .is_some_and(|(_, extension)| SCRIPT_EXTENSIONS.contains(&extension))
+    Language::from_extension(name.as_ref())
+        .is_some_and(|language| !language.facts().interpreters.is_empty())
 }
 
 fn uses_files_variable(text: &str) -> bool {

@@ -9,6 +9,8 @@ use std::path::Path;
 use checker::Verdict;
 use checker::report::{TestResult, TestRun, TestStatus};
 
+use crate::language::Language;
+
 /// The programs and Python modules that are known to report their tests.
 const RUNNER_NAMES: [&str; 7] = [
     "pytest", "py.test", "unittest", "jest", "mocha", "vitest", "rspec",
@@ -213,10 +215,7 @@ fn is_runner(path: &str) -> bool {
 }
 
 fn is_interpreter(path: &str) -> bool {
-    let name = base_name(path);
-    ["python", "node", "ruby"]
-        .iter()
-        .any(|start| name.starts_with(start))
+    Language::from_interpreter(base_name(path)).is_some_and(Language::is_script)
 }
 
 fn base_name(path: &str) -> &str {
