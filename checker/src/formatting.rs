@@ -42,6 +42,16 @@ pub fn pluralize(count: impl Display, noun: &str) -> String {
     format!("{count} {noun}{suffix}")
 }
 
+/// Returns ` (text)`, or nothing for an empty text.
+#[must_use]
+pub fn in_parentheses(text: &str) -> String {
+    if text.is_empty() {
+        String::new()
+    } else {
+        format!(" ({text})")
+    }
+}
+
 /// Keeps the first `max_chars` characters of `text`, and appends "..." if there are more.
 #[must_use]
 pub fn truncate(text: &str, max_chars: usize) -> String {

@@ -6,7 +6,7 @@ use results::document::{ItemCause, ItemResult};
 use workloads::suite::{Item, ItemKind};
 
 use super::{Grader, points};
-use crate::prepare::{CourseTests, PrepareError, PrepareErrorKind, Runtime};
+use crate::prepare::{CourseTests, PrepareError, Runtime};
 
 impl Grader<'_> {
     /// Returns `result`, unless the item could not have passed on this machine.
@@ -20,38 +20,10 @@ impl Grader<'_> {
             return result;
         }
 
-        if let Some(error) = self.doubt_interpreter(item, &result) {
-            return points::unprepared_result(item, &error);
-        }
         match self.run_controls(item).await {
             Ok(()) => result,
             Err(error) => points::unprepared_result(item, &error),
         }
-    }
-
-    /// Returns an error if a script did not start, and no control exists for its interpreter.
-    fn doubt_interpreter(&self, item: &Item, result: &ItemResult) -> Option<PrepareError> {
-        let has_got_requests = result.runs.iter().any(|run| run.stats.ops.invoked > 0);
-        if self.has_started || has_got_requests || result.verdict != Verdict::Invalid {
-            return None;
-        }
-
-        let program = self.request.program_for(item)?;
-        let name = program.unknown_interpreter.as_ref()?;
-        let attempt = if program.is_bare_name() {
-            format!(
-                "and does not start with `{}` instead. To use `{name}`, install it and make the \
-                 script executable, or start it from a shell script",
-                program.bin.display()
-            )
-        } else {
-            "and does not start. Grant what that needs with --sandbox-read or --env".to_owned()
-        };
-        let message = format!("the script is for `{name}`, {attempt}. {}", result.note);
-        Some(PrepareError::new(
-            PrepareErrorKind::MachineOrProgram,
-            message,
-        ))
     }
 
     async fn run_controls(&mut self, item: &Item) -> Result<(), PrepareError> {

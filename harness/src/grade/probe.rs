@@ -60,7 +60,12 @@ impl Prober {
             |message: String| PrepareError::new(PrepareErrorKind::MachineFailed, message);
         let dir = ScratchDir::create(settings).map_err(|error| machine_error(error.to_string()))?;
         let request = RunRequest {
-            program: program.clone(),
+            // A candidate that does not start must not end the search.
+            program: Program {
+                guess: None,
+                omission: None,
+                ..program.clone()
+            },
             seed: Seed(1),
             options: RunOptions {
                 workload: workload.options.workload.clone(),

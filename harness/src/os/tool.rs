@@ -4,6 +4,7 @@ use std::ffi::OsStr;
 use std::io::{self, Read};
 use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
@@ -34,6 +35,27 @@ pub(crate) fn command(program: impl AsRef<OsStr>) -> Command {
 pub(crate) fn read_output(command: Command) -> io::Result<String> {
     let program = command.get_program().to_owned();
     run(command, TIMEOUT).inspect_err(|error| tracing::debug!(?program, %error, "a tool failed"))
+}
+
+/// Returns the first line in which `program` describes its version.
+///
+/// # Errors
+///
+/// Fails like [`read_output`].
+pub(crate) fn read_version(program: &Path) -> io::Result<String> {
+    let argument = if program.ends_with("go") {
+        "version"
+    } else {
+        "--version"
+    };
+    // The current directory may be a submission, whose files could select another toolchain.
+    let mut query = command(program);
+    query.arg(argument).current_dir("/");
+    query.env("GOTOOLCHAIN", "local");
+
+    let text = read_output(query)?;
+    let line = text.lines().find(|line| line.contains(char::is_numeric));
+    Ok(line.unwrap_or_default().to_owned())
 }
 
 fn run(mut command: Command, timeout: Duration) -> io::Result<String> {

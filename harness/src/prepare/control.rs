@@ -125,7 +125,7 @@ impl Runtime {
 
         let work_dir = dir.path().join("control");
         let workspace = Workspace::stage(&[Upload::new(&source)], &work_dir, &[], settings)?;
-        let recipe = workspace.detect_matching(file)?;
+        let recipe = workspace.detect_matching(file, options)?;
         let program = workspace.build_without_control(&recipe, options).await?;
 
         let builder = Builder::new(&workspace.root, &work_dir, true);

@@ -13,7 +13,7 @@ use workloads::language::Language;
 
 use super::bundle::Bundle;
 use super::error::{PrepareError, PrepareErrorKind};
-use super::language::detect_language;
+use super::language::{detect_language, is_typescript};
 use super::pattern::PathPattern;
 use super::project::{Project, SourceFile};
 use super::upload::walk;
@@ -139,12 +139,22 @@ pub(super) fn plausible_files<'a>(
         !launched_paths.contains(&file.path)
     });
 
-    let imported_names: BTreeSet<&str> = project
-        .files
-        .iter()
-        .filter(|file| !file.is_auxiliary())
-        .flat_map(|file| project.imports(file))
-        .collect();
+    // The JavaScript next to a TypeScript file is its compiled form, which Node.js runs for certain.
+    let is_compiled_form =
+        |file: &&&SourceFile| file.language == Language::JavaScript && !is_typescript(&file.path);
+    let compiled_stems = BTreeSet::from_iter(
+        candidates
+            .iter()
+            .filter(is_compiled_form)
+            .map(|file| file.stem()),
+    );
+    narrow(&mut candidates, &|file| {
+        !is_typescript(&file.path)
+            || !compiled_stems.contains(file.stem())
+            || is_declared(project, file)
+    });
+
+    let imported_names = imported_names(project);
     narrow(&mut candidates, &|file| {
         !is_imported(file, &imported_names) || is_marked_as_program(project, file, exercise)
     });
@@ -159,12 +169,43 @@ pub(super) fn plausible_files<'a>(
     candidates
 }
 
-/// Returns the declared entry points, and the other files that can be started.
-fn startable_files(project: &Project) -> Vec<&SourceFile> {
-    let undeclared = project
+/// Returns whether `entry` could be the wrong file although no other one is plausible: the project
+/// imports it, or has another program.
+pub(super) fn is_guess(project: &Project, entry: &SourceFile) -> bool {
+    if is_declared(project, entry) || project.is_launcher(entry) {
+        return false;
+    }
+
+    let imported_names = imported_names(project);
+    let is_other_program = |file: &SourceFile| {
+        let is_source = file.language.is_script() || file.language.is_compiled();
+        file.path != entry.path
+            && is_source
+            && file.has_main()
+            && !file.is_auxiliary()
+            && !is_imported(file, &imported_names)
+            && !is_stub(project, file)
+    };
+    is_imported(entry, &imported_names) || project.files.iter().any(is_other_program)
+}
+
+/// Returns the names that the project imports, except in its tests.
+fn imported_names(project: &Project) -> BTreeSet<&str> {
+    project
         .files
         .iter()
-        .filter(|file| !is_declared(project, file) && file.has_main());
+        .filter(|file| !file.is_auxiliary())
+        .flat_map(|file| project.imports(file))
+        .collect()
+}
+
+/// Returns the declared entry points, and the other files that can be started.
+fn startable_files(project: &Project) -> Vec<&SourceFile> {
+    let scripts = project.declared.iter().flat_map(|file| &file.script);
+    let script_modules = BTreeSet::from_iter(scripts.map(|script| &script.module));
+    let undeclared = project.files.iter().filter(|file| {
+        !is_declared(project, file) && !script_modules.contains(&file.path) && file.has_main()
+    });
     let files: Vec<_> = project.declared.iter().chain(undeclared).collect();
     if !files.is_empty() {
         return files;
@@ -178,8 +219,16 @@ fn startable_files(project: &Project) -> Vec<&SourceFile> {
         .collect()
 }
 
-/// Returns false for a script that has no visible way to receive messages.
+/// Returns whether `file` is a program that cannot receive messages, because it only prints.
+fn is_stub(project: &Project, file: &SourceFile) -> bool {
+    file.only_prints() && !file.mentions_stdin() && project.imports(file).is_empty()
+}
+
+/// Returns false for a stub, and for a script that has no visible way to receive messages.
 fn may_be_node(project: &Project, file: &SourceFile) -> bool {
+    if is_stub(project, file) {
+        return false;
+    }
     !file.language.is_script()
         || file.mentions_stdin()
         || is_declared(project, file)
@@ -234,6 +283,15 @@ pub(super) fn find_matching(project: &Project, pattern: &str) -> Result<SourceFi
         && let Some(file) = load_if_matching(project, &glob, &project.root.join(pattern))
     {
         files.push(file);
+    }
+
+    if files.is_empty()
+        && let Some(declared) = project
+            .declared
+            .iter()
+            .find(|file| glob.matches(&file.path))
+    {
+        return Ok(declared.clone());
     }
 
     if files.is_empty() {
@@ -336,7 +394,7 @@ pub(super) fn no_program_error(project: &Project) -> PrepareError {
             file.display()
         ),
         None => "no program found: expected an executable, or source files in Python, \
-                 JavaScript, Ruby, Go, Rust, Java, C or C++"
+                 JavaScript, TypeScript, Ruby, Go, Rust, Java, C or C++"
             .to_owned(),
     };
     PrepareError::new(PrepareErrorKind::NoProgram, message)

@@ -1,10 +1,11 @@
-//! Decides whether a failed build is the fault of the submission or of the machine.
+//! Describes a failed build for a grade.
 
+use checker::formatting::in_parentheses;
 use results::document::StopReason;
 use results::quote::escape_and_truncate_end;
-use workloads::event::{ResourceLimit, is_compiler_error};
+use workloads::event::ResourceLimit;
 
-use super::build::{CommandError, CommandFailure, find_excuse, significant_lines};
+use super::build::{CommandFailure, FailedStep, Finding, significant_lines};
 use super::error::{PrepareError, PrepareErrorKind};
 
 /// Number of lines of compiler output that an error keeps.
@@ -14,11 +15,10 @@ pub(super) fn machine_error(failure: &StopReason) -> PrepareError {
     PrepareError::new(PrepareErrorKind::MachineFailed, failure.to_string())
 }
 
-/// Decides whose fault a failed build is, and describes it.
-pub(super) fn classify_failure(error: &CommandError, output: &str, limit_s: u32) -> PrepareError {
+pub(super) fn describe_failure(step: &FailedStep, limit_s: u32) -> PrepareError {
     use PrepareErrorKind::{BuildFailed, BuildLimit, MachineOrProgram};
 
-    let (kind, message) = match &error.failure {
+    let (kind, message) = match &step.error.failure {
         CommandFailure::Host(failure) => return machine_error(failure),
         CommandFailure::Limit(ResourceLimit::Cpu(_)) => (
             BuildLimit,
@@ -37,17 +37,16 @@ pub(super) fn classify_failure(error: &CommandError, output: &str, limit_s: u32)
             MachineOrProgram,
             format!("the build made no progress for {limit_s} s (--build-limit)"),
         ),
-        CommandFailure::Failed(_) if let Some(excuse) = find_excuse(error, output) => {
-            (MachineOrProgram, excuse)
-        }
-        CommandFailure::Failed(failure) => {
-            let reason = failure.to_string();
-            let line = find_first_error(output).unwrap_or(&reason);
-            (BuildFailed, format!("the build failed: {}", line.trim()))
-        }
+        CommandFailure::Failed(_) => match &step.finding {
+            Finding::Undecided(reason) => (MachineOrProgram, reason.trim_end().to_owned()),
+            Finding::Fault { error, tools } => (
+                BuildFailed,
+                format!("the build failed{}: {error}", in_parentheses(tools)),
+            ),
+        },
     };
 
-    let first_lines = significant_lines(output)
+    let first_lines = significant_lines(&step.output)
         .take(MAX_OUTPUT_LINES)
         .map(|line| escape_and_truncate_end(&line.replace('\t', "    "), 300))
         .collect();
@@ -55,11 +54,4 @@ pub(super) fn classify_failure(error: &CommandError, output: &str, limit_s: u32)
         output: first_lines,
         ..PrepareError::new(kind, message)
     }
-}
-
-/// Returns the first line that is marked as an error, or else the first significant one.
-fn find_first_error(output: &str) -> Option<&str> {
-    significant_lines(output)
-        .find(|line| is_compiler_error(line))
-        .or_else(|| significant_lines(output).next())
 }

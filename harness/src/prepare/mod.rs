@@ -11,7 +11,8 @@
 //! - `language`, `project`, `entry_point`, `pattern`: classify the files and choose the one to run.
 //! - `candidates`, `project_file`: the programs of a project with several, and its own choice.
 //! - `bundle`: the signs that a program is not the student's.
-//! - `recipe`, `python`: the build command and the command line for each language.
+//! - `declared`: the programs that a manifest names.
+//! - `recipe`: the steps of the build and the command line for each language.
 //! - `workspace`, `options`, `failure`: a staged copy, its builds, and why they fail.
 //! - `kept_copy`: the archive of that copy, which a class keeps for replays.
 //! - `upload_copy`: the archive of an upload, from which a class can grade it again.
@@ -34,6 +35,7 @@ mod candidates;
 mod control;
 mod copy;
 pub(crate) mod custom_model;
+mod declared;
 mod entry_point;
 mod error;
 mod export;
@@ -46,7 +48,6 @@ mod options;
 mod pattern;
 mod project;
 mod project_file;
-mod python;
 mod race_detector;
 mod recipe;
 mod related_files;
@@ -86,6 +87,7 @@ pub use project_file::{PROJECT_FILE, ProjectFile};
 pub(crate) use race_detector::{NoRaceDetector, check_go_detector, with_race_detector};
 pub(crate) use recipe::OUTPUT_DIR;
 pub use recipe::Recipe;
+use recipe::has_inline_dependencies;
 pub(crate) use roles::top_level_names;
 pub(crate) use test_control::{CourseTests, TestControl};
 pub use upload::{Upload, decode_name};
@@ -180,7 +182,9 @@ pub async fn prepare_program(
         settings,
     )?;
 
-    let is_executable = || resolved.validate(settings).is_ok() && !is_archive(path);
+    let is_executable = || {
+        resolved.validate(settings).is_ok() && !is_archive(path) && !has_inline_dependencies(path)
+    };
     if !given.has_bin() || resolved.is_bare_name() || is_executable() {
         return Ok(given);
     }
@@ -246,7 +250,7 @@ async fn prepare_file(
     options: &BuildOptions,
     settings: &Settings,
 ) -> Result<Program, PrepareError> {
-    if language.runs_in_place() && options.build.is_none() {
+    if language.runs_in_place() && options.build.is_none() && !has_inline_dependencies(&file.bin) {
         return Ok(Program {
             folder: file.folder.clone(),
             ..Recipe::for_file(&file.bin, language, settings).into_program(settings)?
@@ -304,10 +308,9 @@ pub(crate) fn run_in_place(
         return None;
     }
     let project = Project::scan(dir);
-    let entry = entry_point::find(&project, exercise).ok()?;
-    let recipe = Recipe::new(&project, entry, settings);
-    let is_utf8 = dir.join(&entry.path).to_str().is_some();
-    (entry.language.runs_in_place() && recipe.build.is_none() && is_utf8).then_some(recipe)
+    let recipe = Recipe::detect(&project, exercise, settings).ok()?;
+    let is_utf8 = dir.join(&recipe.entry).to_str().is_some();
+    (recipe.language.runs_in_place() && recipe.steps.is_empty() && is_utf8).then_some(recipe)
 }
 
 /// Returns the recipe of `entry` if `dir` is a copy from an earlier command, in which that program
@@ -320,5 +323,5 @@ fn find_in_copy(dir: &Path, entry: &Path, settings: &Settings) -> Option<Recipe>
     let pattern = globset::escape(entry.to_str()?);
     let file = entry_point::find_matching(&project, &pattern).ok()?;
     let recipe = Recipe::new(&project, &file, settings);
-    recipe.build.is_none().then_some(recipe)
+    recipe.steps.is_empty().then_some(recipe)
 }

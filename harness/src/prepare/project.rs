@@ -15,6 +15,7 @@ use walkdir::DirEntry;
 use workloads::language::{Language, is_header};
 
 use super::bundle::is_project_document;
+use super::declared::{self, PythonScript};
 use super::language::detect_language;
 use super::upload::{MAX_ENTRIES, walk};
 use crate::program::{HEAD_BYTES, Shebang, find_in_own_path, read_head};
@@ -26,6 +27,8 @@ const MAX_TEXT_BYTES: u64 = 256 << 10;
 const MAX_TOTAL_TEXT_BYTES: usize = 16 << 20;
 /// Maximum number of source files that are considered.
 const MAX_FILES: usize = 2000;
+/// Maximum number of declared programs that are considered.
+const MAX_DECLARED: usize = 100;
 /// Directories of third-party code.
 const DEPENDENCY_DIRS: [&str; 3] = ["node_modules", "site-packages", "vendor"];
 
@@ -44,8 +47,10 @@ pub(super) struct Project {
     /// The absolute path of the directory.
     pub(super) root: PathBuf,
     pub(super) files: Vec<SourceFile>,
-    /// The entry point that each `package.json` declares. It may not exist until it is built.
+    /// The entry points that the manifests declare. They need not be files.
     pub(super) declared: Vec<SourceFile>,
+    /// Whether a command of the user or of the project has taken care of its manifests.
+    pub(super) has_custom_build: bool,
     /// A source file in a language that is not built automatically, if there is one.
     pub(super) unsupported: Option<PathBuf>,
     /// The directories that contain C or C++ headers.
@@ -66,6 +71,8 @@ pub(super) struct SourceFile {
     pub(super) language: Language,
     /// The start of the file. Invalid UTF-8 is replaced by U+FFFD.
     pub(super) text: String,
+    /// The function to call, if this is a declared command. `text` is then that of its module.
+    pub(super) script: Option<PythonScript>,
 }
 
 /// A file that describes a build, such as `pom.xml`.
@@ -82,6 +89,7 @@ impl Project {
             root: lookup::canonicalize(root).unwrap_or(root.to_owned()),
             files: Vec::new(),
             declared: Vec::new(),
+            has_custom_build: false,
             unsupported: None,
             header_dirs: BTreeSet::new(),
             documented_dirs: BTreeSet::new(),
@@ -92,6 +100,7 @@ impl Project {
         let root = &project.root.clone();
         let mut total_bytes = 0;
         let mut other_sources = Vec::new();
+        let mut manifests = Vec::new();
         for entry in walk(root).take(MAX_ENTRIES).flatten() {
             let path = entry.path().strip_prefix(root).unwrap_or(root);
             if is_header(path)
@@ -105,16 +114,14 @@ impl Project {
                 project.documented_dirs.insert(dir.to_owned());
             }
 
-            let is_full = project.files.len() + project.declared.len() >= MAX_FILES
+            let is_full = project.files.len() + manifests.len() >= MAX_FILES
                 || total_bytes > MAX_TOTAL_TEXT_BYTES;
             if is_full || !entry.file_type().is_file() || is_skipped(&entry, path) {
                 continue;
             }
 
-            if path.ends_with("package.json") {
-                if let Some(file) = project.declared_entry(path) {
-                    project.declared.push(file);
-                }
+            if path.ends_with("package.json") || path.ends_with("pyproject.toml") {
+                manifests.push(path.to_owned());
             } else if is_foreign_source(path) && !has_own_interpreter(entry.path()) {
                 other_sources.push(path.to_owned());
             } else if let Some(language) = detect_language(entry.path()) {
@@ -126,6 +133,10 @@ impl Project {
             }
         }
 
+        let programs = manifests
+            .iter()
+            .flat_map(|manifest| declared::find_programs(&project, manifest));
+        project.declared = programs.take(MAX_DECLARED).collect();
         project.unsupported = other_sources
             .into_iter()
             .find(|path| !project.is_script_module(path));
@@ -154,6 +165,7 @@ impl Project {
             path: path.to_owned(),
             language,
             text: self.read(path),
+            script: None,
         }
     }
 
@@ -198,24 +210,18 @@ impl Project {
         serde_json::from_str(&text).unwrap_or_default()
     }
 
-    /// Returns the file that `scripts.start`, `bin` or `main` names in a `package.json`.
-    fn declared_entry(&self, manifest: &Path) -> Option<SourceFile> {
-        let dir = manifest.parent()?;
-        let package = self.package_json(dir);
-        let paths: Vec<PathBuf> = declared_names(&package)
-            .into_iter()
-            .filter(|name| !name.starts_with('/') && !name.contains(".."))
-            .flat_map(|name| [name.to_owned(), format!("{name}.js")])
-            .map(|name| dir.join(name.trim_start_matches("./")))
-            .collect();
+    /// Returns the parsed TOML file at `path`, or null. Its own tool reports any error.
+    pub(super) fn read_toml(&self, path: &Path) -> Value {
+        toml::from_str(&self.read(path)).unwrap_or_default()
+    }
 
-        let may_be_build_output = |path: &&PathBuf| {
-            Language::of_source(path) == Some(Language::JavaScript)
-                && package["scripts"]["build"].is_string()
-        };
-        let existing = paths.iter().find(|path| self.is_file(path));
-        let path = existing.or_else(|| paths.iter().find(may_be_build_output))?;
-        Some(self.load(path, Language::JavaScript))
+    /// Returns a manifest above `file` of which its recipe uses at most a part.
+    pub(super) fn find_ignored_manifest(&self, file: &SourceFile) -> Option<PathBuf> {
+        if self.has_custom_build {
+            return None;
+        }
+        let mut names = file.language.facts().ignored_manifests.iter();
+        names.find_map(|name| Some(self.find_manifest(&file.path, name)?.join(name)))
     }
 
     /// Returns the stems of the files that `file` imports or starts.
@@ -307,7 +313,8 @@ impl SourceFile {
             Language::Rust => static_regex!(r"(?m)^(pub\S* )?(async )?fn main\s*\("),
             Language::Java => static_regex!(r"(?m)^[^/*\n]*\bvoid\s+main\s*\("),
             Language::C | Language::Cpp => static_regex!(r"(?m)^\s*((int|void|auto)\s+)?main\s*\("),
-            _ => return self.stem() != "__init__",
+            // `types.d.ts` has only declarations.
+            _ => return self.stem() != "__init__" && !self.stem().ends_with(".d"),
         };
         main.is_match(&self.text)
     }
@@ -330,6 +337,18 @@ impl SourceFile {
             .is_match(&self.text)
     }
 
+    /// Returns whether it prints and calls nothing else, like the file that `cargo new` writes.
+    pub(super) fn only_prints(&self) -> bool {
+        let call = static_regex!(r"(?-u)(\w+)!?\(");
+        let output = static_regex!(r"(?i-u)^(e?f?print\w*|puts|log)$");
+        let mut callees = Vec::new();
+        for captures in call.captures_iter(&self.text) {
+            callees.extend(captures.get(1).map(|name| name.as_str()));
+        }
+        callees.retain(|name| !["main", "if"].contains(name));
+        !callees.is_empty() && callees.iter().all(|name| output.is_match(name))
+    }
+
     /// Returns whether the file is a script for an interpreter without a recipe, such as Deno.
     pub(super) fn is_other_script(&self) -> bool {
         self.language == Language::Other && self.text.starts_with("#!")
@@ -337,9 +356,21 @@ impl SourceFile {
 
     /// Returns whether the file is a shell script that may start a node, and not the tests.
     pub(super) fn may_start_node(&self) -> bool {
-        let test_command = static_regex!(r"(maelstrom|splitbrain)\S* (test|grade|serve)");
-        self.language == Language::Shell && !test_command.is_match(&self.text)
+        self.language == Language::Shell && !runs_tests(&self.text)
     }
+}
+
+/// Returns whether a shell script starts the tests of a node.
+pub(super) fn runs_tests(script: &str) -> bool {
+    static_regex!(r"(maelstrom|splitbrain)\S* (test|grade|serve)").is_match(script)
+}
+
+/// Returns whether a relative path is hidden, as build output is, or part of a third-party package.
+pub(super) fn is_dependency(path: &Path) -> bool {
+    let is_foreign = |name: &str| {
+        (name.starts_with('.') && name != "." && name != "..") || DEPENDENCY_DIRS.contains(&name)
+    };
+    path.iter().any(|name| is_foreign(&name.to_string_lossy()))
 }
 
 /// Returns whether `path` is in a language that needs `--build` and `--program`.
@@ -358,11 +389,7 @@ fn has_own_interpreter(path: &Path) -> bool {
 
 /// Returns whether an entry is hidden, or belongs to a third-party package or to Maelstrom.
 fn is_skipped(entry: &DirEntry, relative_path: &Path) -> bool {
-    let is_hidden_or_dependency = relative_path
-        .iter()
-        .map(|name| name.to_string_lossy())
-        .any(|name| name.starts_with('.') || DEPENDENCY_DIRS.contains(&&*name));
-    if is_hidden_or_dependency {
+    if is_dependency(relative_path) {
         return true;
     }
 
@@ -371,26 +398,6 @@ fn is_skipped(entry: &DirEntry, relative_path: &Path) -> bool {
         .ancestors()
         .take(entry.depth())
         .any(is_part_of_maelstrom)
-}
-
-/// Returns the words of a `package.json` that may name its entry point, the most likely first.
-fn declared_names(package: &Value) -> Vec<&str> {
-    let start_command = package["scripts"]["start"].as_str().unwrap_or_default();
-    let node_args = start_command.strip_prefix("node ").unwrap_or_default();
-    let mut names: Vec<_> = node_args.split(' ').collect();
-
-    match &package["bin"] {
-        Value::String(bin) => names.push(bin),
-        Value::Object(bins) if bins.len() == 1 => {
-            names.extend(bins.values().filter_map(Value::as_str));
-        }
-        _ => {}
-    }
-
-    if let Some(main) = package["main"].as_str() {
-        names.push(main);
-    }
-    names
 }
 
 /// Returns the file stems of the paths that the first group of `regex` matches.

@@ -125,18 +125,20 @@ fn detected_language(root: &Path, entry: &Path) -> Option<Language> {
     LANGUAGES.contains(&language).then_some(language)
 }
 
-/// Returns the program that runs a build script so that its output detects races.
-pub(super) fn build_shell(script: &str, args: Vec<String>, settings: &Settings) -> Program {
+/// Changes a [`shell_program`] that builds a program, so that its output detects races.
+pub(super) fn instrument_shell(shell: &mut Program, settings: &Settings) {
     let exemptions = if settings.trust().is_graded() {
         EXEMPTIONS_SCRIPT
     } else {
         ""
     };
-    let mut shell = shell_program(&[exemptions, TOOLS_SCRIPT, script].concat(), args);
+    let mut args = shell.all_args();
+    args[1] = [exemptions, TOOLS_SCRIPT, &args[1]].concat();
+    shell.derived_args = args.into();
+
     // These also apply to the download, which compiles the standard library.
     shell.env.push(("GOFLAGS".to_owned(), "-race".to_owned()));
     shell.env.push(cgo_variable());
-    shell
 }
 
 /// Returns a form of `program` that detects data races. Returns the program itself if Splitbrain

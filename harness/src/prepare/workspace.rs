@@ -5,21 +5,20 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use results::quote::strip_ansi;
 use results::run_dir::{PROGRAMS_DIR, remove_tree};
 use sandbox::lookup;
 use workloads::language::Language;
 
-use super::build::{BuildCommand, Builder, CacheEntry, Dependencies, shell_program};
+use super::build::{Builder, Built, CacheEntry, Plan, Step};
 use super::candidates::Candidates;
 use super::control::{Runtime, confirm_build_error};
 use super::error::{PrepareError, PrepareErrorKind};
-use super::failure::{classify_failure, machine_error};
+use super::failure::{describe_failure, machine_error};
 use super::nesting::{lone_archive, match_java_file_name, remove_text_extensions, step_into};
 use super::options::BuildOptions;
 use super::project::Project;
 use super::project_file::ProjectFile;
-use super::recipe::{BuildStep, OUTPUT_DIR, Recipe, SCRATCH_DIR, output_dir};
+use super::recipe::{OUTPUT_DIR, Recipe, SCRATCH_DIR, custom_step, output_dir};
 use super::roles::expand_roles;
 use super::stage::Stager;
 use super::upload::{MAX_BYTES, MAX_ENTRIES, Upload, decode_name, walk};
@@ -181,11 +180,9 @@ impl Workspace {
     /// Fails unless there is exactly one entry point.
     pub fn detect(&self, exercise: &str, options: &BuildOptions) -> Result<Recipe, PrepareError> {
         if let Some(pattern) = options.pattern.as_ref().or(self.file.program.get(exercise)) {
-            return self.detect_matching(pattern);
+            return self.detect_matching(pattern, options);
         }
-        let project = self.scan(options);
-        let entry = entry_point::find(&project, exercise)?;
-        Ok(Recipe::new(&project, entry, &self.settings))
+        Recipe::detect(&self.scan(options), exercise, &self.settings)
     }
 
     /// Returns the recipe of the file that matches the glob `pattern`.
@@ -193,8 +190,13 @@ impl Workspace {
     /// # Errors
     ///
     /// Fails unless exactly one file matches.
-    pub fn detect_matching(&self, pattern: &str) -> Result<Recipe, PrepareError> {
-        let project = Project::scan(&self.root);
+    pub fn detect_matching(
+        &self,
+        pattern: &str,
+        options: &BuildOptions,
+    ) -> Result<Recipe, PrepareError> {
+        let mut project = Project::scan(&self.root);
+        project.has_custom_build = self.custom_build(options).is_some();
         let entry = entry_point::find_matching(&project, pattern)?;
         Ok(Recipe::new(&project, &entry, &self.settings))
     }
@@ -209,9 +211,8 @@ impl Workspace {
     fn scan(&self, options: &BuildOptions) -> Project {
         let mut project = Project::scan(&self.root);
         let is_built = |language| matches!(language, Language::Other | Language::Jar);
-        if self.custom_build(options).is_some()
-            && project.files.iter().any(|file| is_built(file.language))
-        {
+        project.has_custom_build = self.custom_build(options).is_some();
+        if project.has_custom_build && project.files.iter().any(|file| is_built(file.language)) {
             project.files.retain(|file| is_built(file.language));
             project.unsupported = None;
         }
@@ -256,12 +257,8 @@ impl Workspace {
         let Some(command) = self.custom_build(options) else {
             return Ok(());
         };
-        let mut shell = self.shell(command, Vec::new(), options);
-        shell.grants = options.grants();
-        let Err(error) = self
-            .run_build(shell, Some(&Dependencies::Declared), options)
-            .await
-        else {
+        let step = custom_step(command, options);
+        let Err(error) = self.run_plan(vec![step], options).await else {
             return Ok(());
         };
         Err(confirm_build_error(error, Runtime::of_project(&self.root), &self.settings).await)
@@ -280,8 +277,7 @@ impl Workspace {
         match self.build_without_control(recipe, options).await {
             Ok(program) => Ok(program),
             Err(error) => {
-                let language = Language::of_source(&recipe.entry);
-                let runtimes = Vec::from_iter(language.and_then(Runtime::from_language));
+                let runtimes = Vec::from_iter(Runtime::from_language(recipe.language));
                 Err(confirm_build_error(error, runtimes, &self.settings).await)
             }
         }
@@ -296,13 +292,13 @@ impl Workspace {
         recipe.check_tools(&self.settings)?;
         // The marker is outside the project, where no build can write.
         let marker = output_dir(&self.dir, &recipe.entry);
-        if let Some(step) = &recipe.build
-            && !lookup::exists(&marker)
-        {
-            let shell = self.step_program(step, &recipe.entry, options);
-            self.run_build(shell, step.dependencies.as_ref(), options)
-                .await?;
-            fs::create_dir_all(marker).map_err(write_error)?;
+        let mut omission = None;
+        if !recipe.steps.is_empty() && !lookup::exists(&marker) {
+            omission = self.run_plan(recipe.steps.clone(), options).await?.omission;
+            // Otherwise a later command tries the step again.
+            if omission.is_none() {
+                fs::create_dir_all(marker).map_err(write_error)?;
+            }
         }
 
         // A plan records the source, because a replay would take any other words for the user's.
@@ -310,76 +306,33 @@ impl Workspace {
         Ok(Program {
             race_build: race_detector::find_build(&self.root, &recipe.entry, options),
             source: Some(Box::new(source)),
+            omission: omission.map(|step| describe_failure(&step, options.build_limit).message),
             ..recipe.clone().into_program(&self.settings)?
         })
     }
 
-    /// Returns the program that runs the build script for the entry point `entry`.
-    fn step_program(&self, step: &BuildStep, entry: &Path, options: &BuildOptions) -> Program {
-        let script = format!("mkdir -p \"$OUT\" && cd \"$DIR\" || exit\n{}", step.script);
-        let files = step.files.iter().map(|file| file.display().to_string());
-        let mut shell = self.shell(&script, files.collect(), options);
-
-        for (name, value) in &step.env {
-            shell.env.push(((*name).to_owned(), value.clone()));
-        }
-
-        let dirs = [
-            ("OUT", output_dir(&self.root, entry)),
-            ("SCRATCH", self.root.join(SCRATCH_DIR)),
-            ("DIR", step.dir.clone()),
-        ];
-        for (name, dir) in dirs {
-            shell.env.push((name.to_owned(), dir.display().to_string()));
-        }
-        shell
-    }
-
-    fn shell(&self, script: &str, args: Vec<String>, options: &BuildOptions) -> Program {
-        let shell = if options.detects_races {
-            race_detector::build_shell(script, args, &self.settings)
-        } else {
-            shell_program(script, args)
-        };
-        Program {
-            dir: Some(self.root.clone()),
-            folder: Some(self.dir.join(PROGRAMS_DIR)),
-            ..shell
-        }
-    }
-
-    async fn run_build(
+    async fn run_plan(
         &self,
-        shell: Program,
-        dependencies: Option<&Dependencies>,
+        mut steps: Vec<Step>,
         options: &BuildOptions,
-    ) -> Result<(), PrepareError> {
-        let command = BuildCommand {
+    ) -> Result<Built, PrepareError> {
+        for step in &mut steps {
+            step.program.dir = Some(self.root.clone());
+            step.program.folder = Some(self.dir.join(PROGRAMS_DIR));
+            if options.detects_races {
+                race_detector::instrument_shell(&mut step.program, &self.settings);
+            }
+        }
+        let plan = Plan {
+            steps,
             settings: &self.settings,
-            program: shell,
-            name: "build",
             logs_dir: &self.dir,
             cpu_limit: options.cpu_limit(),
         };
 
-        // The errors of an earlier program must not be blamed on this one.
-        let logs = [command.log_path("stderr"), command.log_path("stdout")];
-        for log in &logs {
-            fs::write(log, "").map_err(write_error)?;
-        }
-
-        let Err(error) = self.builder.run(command, dependencies).await else {
-            return Ok(());
-        };
-
-        let bytes = logs
-            .map(|log| lookup::ok(&log, fs::read(&log)).unwrap_or_default())
-            .concat();
+        let result = self.builder.run_plan(&plan).await;
         PrepareError::check_lookups()?;
-
-        let root_prefix = format!("{}/", self.root.display());
-        let output = strip_ansi(&String::from_utf8_lossy(&bytes)).replace(&root_prefix, "");
-        Err(classify_failure(&error, &output, options.build_limit))
+        result.map_err(|step| describe_failure(&step, options.build_limit))
     }
 }
 

@@ -14,16 +14,15 @@ fn detect_language(program: &Path, first_line: Option<&str>, args: &[String]) ->
     if let Some(language) = file_kind.as_deref().and_then(Language::from_word) {
         return Some(language);
     }
-    if let Some(language) = interpreter_name(program)
-        .as_deref()
-        .and_then(Language::from_word)
-    {
-        return Some(language);
-    }
 
-    args.iter()
-        .filter_map(|arg| extension(Path::new(arg)))
-        .find_map(|extension| Language::from_word(&extension))
+    let of_command = interpreter_name(program).and_then(|name| Language::from_word(&name));
+    let mut extensions = args.iter().filter_map(|arg| extension(Path::new(arg)));
+    let of_args = extensions.find_map(|extension| Language::from_word(&extension));
+    match of_command {
+        // A shell usually starts another program.
+        Some(Language::Shell) | None => of_args.or(of_command),
+        Some(_) => of_command,
+    }
 }
 
 impl Program {

@@ -86,9 +86,14 @@ pub struct Program {
     /// The source file, directory or archive that this program was prepared from, with the user's
     /// arguments. `None` if the user named the program itself.
     pub source: Option<Box<Self>>,
-    /// The interpreter that the script's first line names, if it is not one of the supported ones.
+    /// The part of this command that Splitbrain had to guess, with a remedy. It may be the reason
+    /// why the program exits at once.
     #[serde(default)]
-    pub unknown_interpreter: Option<String>,
+    pub guess: Option<String>,
+    /// The failure of an optional step of the build, with a remedy. It may be the reason why the
+    /// program does not work.
+    #[serde(default)]
+    pub omission: Option<String>,
     /// The way to build the program again with a race detector, if its language has one.
     #[serde(default)]
     pub race_build: Option<Box<RaceBuild>>,

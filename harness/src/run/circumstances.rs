@@ -31,6 +31,8 @@ pub(super) struct EndedRun<'a> {
     pub(super) spec: &'a RunSpec<'a>,
     pub(super) nodes: &'a [NodeReport],
     pub(super) outcome: &'a EngineOutcome,
+    /// Whether the programs got far enough to be tested.
+    pub(super) has_begun: bool,
 }
 
 impl EndedRun<'_> {
@@ -151,6 +153,10 @@ impl EndedRun<'_> {
             return Some(full_disk);
         }
 
+        if let Some(doubt) = self.find_doubt() {
+            return Some(StopReason::HostOrProgram(doubt));
+        }
+
         for (id, node) in self.spec.plan.layout.ids.iter().zip(self.nodes) {
             let Some(status) = node.exit else { continue };
             // The tracer knows why a process has ended, and has reported any fault of the host.
@@ -169,6 +175,25 @@ impl EndedRun<'_> {
             }
         }
         None
+    }
+
+    /// Returns a way in which the programs may not have run as their authors meant.
+    fn find_doubt(&self) -> Option<String> {
+        let programs = &self.spec.programs;
+        if let Some(omission) = programs
+            .iter()
+            .find_map(|program| program.omission.as_ref())
+        {
+            return Some(omission.clone());
+        }
+        if self.has_begun {
+            return None;
+        }
+        let (program, _) = programs
+            .iter()
+            .zip(self.nodes)
+            .find(|(_, node)| node.exit.is_some())?;
+        program.guess.clone()
     }
 
     /// Returns a refusal that only the programs have seen.

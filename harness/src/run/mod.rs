@@ -343,6 +343,7 @@ async fn execute(
         spec: &spec,
         nodes: &nodes,
         outcome: &outcome,
+        has_begun: outcome.report.stats.ops.invoked > 0,
     };
 
     let milestones = outcome.milestones.clone();

@@ -2,6 +2,8 @@
 
 use checker::formatting::format_list;
 
+use checker::formatting::in_parentheses;
+
 use super::{
     Excerpt, Exchange, ExitStatus, ExitSummary, FormatMistake, InitOutput, OutputTail, Problem,
     ProblemEvent, ServerStage, Symptom,
@@ -120,6 +122,7 @@ impl ProblemEvent {
                 is_preparation,
                 lacks_dir,
                 command,
+                tools,
                 failure,
                 output,
             } => {
@@ -129,7 +132,8 @@ impl ProblemEvent {
                     "Building"
                 };
                 let hint = if *lacks_dir { LACKS_DIR } else { "" };
-                format!("{action} {node} with `{command}` failed: {failure}. {output}{hint}")
+                let command = format!("`{command}`{}", in_parentheses(tools));
+                format!("{action} {node} with {command} failed: {failure}. {output}{hint}")
             }
             Symptom::ServerExited {
                 exit,

@@ -92,6 +92,9 @@ pub enum Symptom {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         lacks_dir: bool,
         command: String,
+        /// The tools that it has used with their versions, such as `go 1.25.1`, if they are known.
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        tools: String,
         failure: BuildFailure,
         output: OutputTail,
     },

@@ -207,17 +207,10 @@ fn probe_open_file_limit() -> String {
 }
 
 fn probe_interpreter(program: &str, package: &str) -> Row {
-    let argument = if program == "go" {
-        "version"
-    } else {
-        "--version"
-    };
-    let mut command = tool::command(program);
-    command.arg(argument);
-    let text = match tool::read_output(command) {
-        Ok(text) => text.lines().next().unwrap_or_default().to_owned(),
+    let text = match tool::read_version(program.as_ref()) {
+        Ok(line) => line,
         Err(error) if error.kind() == ErrorKind::Other => {
-            format!("`{program} {argument}` failed ({error})")
+            format!("`{program}` does not print its version ({error})")
         }
         _ if std::env::consts::OS == "macos" => {
             format!("not installed (optional): brew install {program}")

@@ -121,7 +121,7 @@ impl<'a> Finder<'a> {
             .labels()
             .map(|label| fill_placeholders(pattern, label, workload));
         for glob in &globs {
-            let result = self.workspace.detect_matching(glob);
+            let result = self.workspace.detect_matching(glob, self.options);
             let is_missing = result
                 .as_ref()
                 .is_err_and(|error| error.kind == PrepareErrorKind::NoProgram);

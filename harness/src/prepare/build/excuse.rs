@@ -13,7 +13,7 @@ const TERMINATED: &str = "the build was ended by a signal, possibly from a job s
 
 /// Returns a description of a failed build if the machine may be the cause. The build controls its
 /// `output`, so this is never certain.
-pub(crate) fn find_excuse(error: &CommandError, output: &str) -> Option<String> {
+pub(super) fn find_excuse(error: &CommandError, output: &str) -> Option<String> {
     if let Some(DownloadFailure::Refused(address)) = &error.download {
         let address = escape_and_truncate_middle(address, MAX_CAUSE_CHARS);
         return Some(format!(
@@ -61,14 +61,8 @@ pub(crate) fn find_excuse(error: &CommandError, output: &str) -> Option<String> 
     }
 
     let lacks = [Lack::Space, Lack::Processes, Lack::Toolchain];
-    if let Some(line) = lacks.iter().find_map(|lack| lack.find_in(output)) {
-        return Some(format!(
-            "the build failed, perhaps because this machine lacks something: {line}"
-        ));
-    }
-
-    let name = Lack::Dependency.find_in(output)?;
+    let line = lacks.iter().find_map(|lack| lack.find_in(output))?;
     Some(format!(
-        "the dependency {name} does not compile. It may need another version of the compiler."
+        "the build failed, perhaps because this machine lacks something: {line}"
     ))
 }

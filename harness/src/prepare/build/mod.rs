@@ -1,17 +1,21 @@
 //! Runs build commands, and caches their results. The builds of `--bin`, of submissions and of
 //! scenarios all go through [`Builder`] and [`CacheEntry`].
 //!
+//! - `plan`: the steps of a build.
 //! - `command`: a command with its logs and limits.
 //! - `real_time`, `virtual_time`: run a command in its sandbox.
 //! - `download`: provides the dependencies of a build that has no network.
 //! - `error`, `excuse`: the failure of a command, and whether the machine may have caused it.
+//! - `blame`: the evidence that the submission has caused it.
 //! - `cache`: keeps the results between commands.
 
+mod blame;
 mod cache;
 mod command;
 mod download;
 mod error;
 mod excuse;
+mod plan;
 mod real_time;
 #[cfg(test)]
 mod tests;
@@ -22,13 +26,14 @@ use std::path::{Path, PathBuf};
 use results::run_dir::remove_tree;
 
 use crate::program::sandbox_policy::{file_modes, host_user};
+pub(crate) use blame::{Blame, Finding};
 pub(crate) use cache::{CacheEntry, private_cache};
 pub(crate) use command::{BuildCommand, shell_program, wall_limit_of_command};
 use download::PendingBuild;
-pub(crate) use download::{Dependencies, GoCaches, is_go_variable};
+pub(crate) use download::{Dependencies, GoCaches, PNPM_LOCK, is_go_variable};
 use error::DownloadFailure;
 pub(crate) use error::{CommandError, CommandFailure, significant_lines};
-pub(crate) use excuse::find_excuse;
+pub(crate) use plan::{Built, FailedStep, Plan, Step};
 
 /// The directory of the downloads, next to the copy of the project.
 const DOWNLOADS_DIR: &str = "downloads";

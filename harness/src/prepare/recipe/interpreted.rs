@@ -1,25 +1,11 @@
-//! The interpreters of scripts, and the installation of their packages.
+//! Chooses the interpreter of a script.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
-use sandbox::lookup;
 use workloads::language::Language;
 
-use super::{BuildStep, is_installed, output_dir};
-use crate::prepare::build::Dependencies;
-use crate::prepare::project::{Project, SourceFile, python_top_level_imports};
-use crate::prepare::python::PythonNeeds;
+use super::is_installed;
 use crate::program::{Program, Settings, Shebang};
-
-const PYTHON_SCRIPT: &str = include_str!("scripts/python.sh");
-const NPM_SCRIPT: &str = include_str!("scripts/npm.sh");
-/// Maximum number of imports that are looked up in the directories above a Python file.
-const MAX_IMPORTS: usize = 100;
-/// Runs the module `argv[2]` of the packages in `argv[1]`, as `python3 -m` does in that directory.
-pub(super) const RUN_PYTHON_MODULE: &str = "import os, runpy, sys; base, name = sys.argv[1:3]; \
-    del sys.argv[1:3]; sys.path[:1] = [base, os.path.join(base, *name.split('.')[:-1])]; \
-    runpy.run_module(name, None, '__main__', True)";
 
 /// Returns the command that runs a script with `args`. The shebang line selects the interpreter
 /// only if it names a known one that is installed.
@@ -44,18 +30,22 @@ pub(super) fn interpreter(
         all_args.push("-jar".to_owned());
     }
     all_args.extend_from_slice(args);
+    let guess = unknown_interpreter(text).map(|name| {
+        format!(
+            "the script is for `{name}`, but `{bin}` has run it. To use `{name}`, install it and \
+             make the script executable, or start it from a shell script"
+        )
+    });
     Program {
-        unknown_interpreter: unknown_interpreter(text),
+        guess,
         ..Program::with_derived_args(bin, all_args)
     }
 }
 
 /// Returns the interpreter of a script's shebang line, unless it is a known one.
-fn unknown_interpreter(text: &str) -> Option<String> {
+pub(super) fn unknown_interpreter(text: &str) -> Option<&str> {
     let name = Shebang::parse(text)?.name;
-    Language::from_interpreter(name)
-        .is_none()
-        .then(|| name.to_owned())
+    Language::from_interpreter(name).is_none().then_some(name)
 }
 
 /// Returns the interpreter of a shebang line if it is installed. Only a path in `/usr/bin` is used
@@ -74,108 +64,4 @@ fn default_interpreter(language: Language, settings: &Settings) -> &'static str 
         return "bash";
     }
     language.facts().tools[0]
-}
-
-/// Returns the arguments that run `entry` as a module, if it has a relative import or imports from
-/// a directory above its own.
-pub(super) fn python_module(project: &Project, entry: &SourceFile) -> Option<Vec<String>> {
-    let base = python_import_base(project, entry)?;
-    let relative_path = entry.path.strip_prefix(base).ok()?.with_extension("");
-    let module_path = relative_path.to_str()?;
-    let is_plain = |character: char| character.is_alphanumeric() || "/_- ".contains(character);
-    if !module_path.chars().all(is_plain) {
-        return None;
-    }
-
-    let search_path = project.root.join(base).display().to_string();
-    let module = module_path.replace('/', ".");
-    Some(vec![
-        "-c".to_owned(),
-        RUN_PYTHON_MODULE.to_owned(),
-        search_path,
-        module,
-    ])
-}
-
-/// Returns the directory from which the imports of `entry` start, if that is above its own.
-fn python_import_base<'a>(project: &Project, entry: &'a SourceFile) -> Option<&'a Path> {
-    let has_module = |dir: &Path, name: &str| {
-        let path = project.root.join(dir).join(name);
-        lookup::is_dir(&path) || lookup::is_file(path.with_extension("py"))
-    };
-    let imports: BTreeSet<&str> = python_top_level_imports(&entry.text).collect();
-    let outside_imports: Vec<_> = imports
-        .iter()
-        .take(MAX_IMPORTS)
-        .filter(|name| !has_module(entry.dir(), name))
-        .collect();
-
-    for dir in entry.dir().ancestors().skip(1) {
-        if outside_imports.iter().any(|name| has_module(dir, name)) {
-            return Some(dir);
-        }
-    }
-
-    let has_relative_import = entry.text.lines().any(|line| line.starts_with("from ."));
-    if !has_relative_import {
-        return None;
-    }
-    let is_package = |dir: &Path| lookup::exists(project.root.join(dir).join("__init__.py"));
-    entry.dir().ancestors().skip(1).find(|dir| !is_package(dir))
-}
-
-/// Returns the step that meets the project's declared needs for the interpreter `program`.
-pub(super) fn python_step(
-    project: &Project,
-    entry: &SourceFile,
-    program: &Program,
-) -> Option<BuildStep> {
-    let needs = PythonNeeds::find(project, entry)?;
-    let packages = output_dir(&project.root, needs.dir).display().to_string();
-    let imports = Vec::from_iter(needs.imports).join(" ");
-    Some(BuildStep {
-        dependencies: Some(Dependencies::Pip {
-            python: program.bin.display().to_string(),
-            requirements: needs.requirements.clone(),
-            imports: Some(imports.clone()),
-        }),
-        env: vec![
-            ("PYTHON", program.bin.display().to_string()),
-            ("MIN_MINOR", needs.min_minor.to_string()),
-            ("IMPORTS", imports),
-            ("REQUIREMENTS", needs.requirements),
-            ("PACKAGES", packages),
-        ],
-        ..BuildStep::new(
-            "python3",
-            PYTHON_SCRIPT,
-            project.root.join(needs.dir),
-            vec![project.root.join(entry.dir())],
-        )
-    })
-}
-
-pub(super) fn npm_step(project: &Project, entry: &SourceFile) -> Option<BuildStep> {
-    let relative_dir = project.find_manifest(&entry.path, "package.json")?;
-    let package = project.package_json(relative_dir);
-    let dir = project.root.join(relative_dir);
-    let has_dependencies = package["dependencies"]
-        .as_object()
-        .is_some_and(|dependencies| !dependencies.is_empty());
-    let file = project.root.join(&entry.path);
-    let needs_build = !lookup::is_file(&file);
-    let needs_packages = has_dependencies && !lookup::is_dir(dir.join("node_modules"));
-    if !needs_build && !needs_packages {
-        return None;
-    }
-
-    let omit = if needs_build { "" } else { "--omit=dev" };
-    Some(BuildStep {
-        env: vec![("OMIT", omit.to_owned())],
-        dependencies: Some(Dependencies::Npm {
-            dir: dir.clone(),
-            omits_dev: !needs_build,
-        }),
-        ..BuildStep::new("npm", NPM_SCRIPT, dir, vec![file])
-    })
 }

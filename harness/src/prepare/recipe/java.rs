@@ -4,14 +4,17 @@ use std::path::Path;
 
 use workloads::language::Language;
 
-use super::{BuildStep, with_modules};
-use crate::prepare::project::{Project, SourceFile, java_main_class, java_package};
+use super::{Recipe, Target};
+use crate::prepare::build::Step;
+use crate::prepare::project::{SourceFile, java_main_class, java_package};
 use crate::program::environment::env_var;
 use crate::program::{Program, Settings};
 
 const JAVA_SCRIPT: &str = include_str!("scripts/java.sh");
+const LIBRARIES_SCRIPT: &str = include_str!("scripts/java_libraries.sh");
 
-pub(super) fn java_step(project: &Project, entry: &SourceFile) -> BuildStep {
+pub(super) fn recipe(target: Target<'_>) -> Recipe {
+    let Target { project, entry, .. } = target;
     let depth = java_package(&entry.text).map_or(0, |name| name.split('.').count());
     let sources = entry.dir().ancestors().nth(depth).unwrap_or(Path::new(""));
     let is_related =
@@ -30,29 +33,38 @@ pub(super) fn java_step(project: &Project, entry: &SourceFile) -> BuildStep {
         None => Path::new(""),
     };
 
-    let files = with_modules(project, entry, is_related);
-    let mut step = BuildStep::new("javac", JAVA_SCRIPT, project.root.join(dir), files);
-    step.env = vec![
-        ("SOURCES", project.root.join(sources).display().to_string()),
-        ("ENCODING", encoding.to_owned()),
-    ];
-    if project.files.iter().any(is_bundled_library) {
-        return step;
-    }
-
-    if pom.is_some_and(|pom| has_maven_dependencies(&pom.text)) {
-        step.tools.insert(0, "mvn");
-        step.env.push(("RESOLVER", "mvn".to_owned()));
-    } else if gradle.is_some_and(|gradle| has_gradle_dependencies(&gradle.text)) {
-        if let Some(wrapper_dir) = project.find_manifest(&entry.path, "gradlew") {
-            let wrapper = project.root.join(wrapper_dir).join("gradlew");
-            step.env.push(("RESOLVER", wrapper.display().to_string()));
-        } else {
-            step.tools.insert(0, "gradle");
-            step.env.push(("RESOLVER", "gradle".to_owned()));
+    let mut steps = Vec::new();
+    if !project.files.iter().any(is_bundled_library) {
+        if pom.is_some_and(|pom| has_maven_dependencies(&pom.text)) {
+            steps.push(libraries_step(target, dir, "mvn", "mvn"));
+        } else if gradle.is_some_and(|gradle| has_gradle_dependencies(&gradle.text)) {
+            let resolver = match project.find_manifest(&entry.path, "gradlew") {
+                Some(wrapper_dir) => target.absolute(wrapper_dir.join("gradlew")),
+                None => "gradle".to_owned(),
+            };
+            steps.push(libraries_step(target, dir, "gradle", &resolver));
         }
     }
-    step
+
+    let env = [
+        ("SOURCES", &*target.absolute(sources)),
+        ("ENCODING", encoding),
+    ];
+    steps.push(target.compiling(Step {
+        tools: vec!["javac"],
+        ..target.step(JAVA_SCRIPT, dir, target.with_modules(is_related), &env)
+    }));
+    target.recipe(steps, command(entry, &target.out(), target.settings))
+}
+
+/// Returns the step in which `tool` provides the libraries. `resolver` is its command.
+fn libraries_step(target: Target<'_>, dir: &Path, tool: &'static str, resolver: &str) -> Step {
+    Step {
+        tools: vec![tool],
+        remedy: format!("In a grade, {tool} needs --build-network to download libraries"),
+        is_optional: true,
+        ..target.step(LIBRARIES_SCRIPT, dir, Vec::new(), &[("RESOLVER", resolver)])
+    }
 }
 
 /// Returns whether `file` is a dependency that the project includes.
@@ -72,7 +84,7 @@ fn has_gradle_dependencies(text: &str) -> bool {
         .any(|line| line.starts_with("implementation") || line.starts_with("api"))
 }
 
-pub(super) fn java_command(entry: &SourceFile, out: &Path, settings: &Settings) -> Program {
+fn command(entry: &SourceFile, out: &Path, settings: &Settings) -> Program {
     let class = match java_main_class(&entry.text) {
         Some(class) => class.to_owned(),
         None => entry

@@ -1,15 +1,15 @@
 //! The builds of Go, Rust, C and C++ programs.
 
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 use workloads::language::Language;
 
-use super::{BuildStep, is_installed, with_modules};
-use crate::prepare::build::Dependencies;
+use super::{Recipe, Target, describe_ignored};
+use crate::prepare::build::{Blame, Dependencies, Step};
 use crate::prepare::project::{Project, SourceFile};
-use crate::program::Settings;
+use crate::program::Program;
 
 /// Maximum number of directories that a C compiler searches for headers.
 const MAX_HEADER_DIRS: usize = 50;
@@ -21,48 +21,80 @@ const GO_SCRIPT: &str = concat!(
 /// The start of [`GO_SCRIPT`], for the `go build` commands of scenarios.
 pub(in crate::prepare) const GO_MODULE_SCRIPT: &str = include_str!("scripts/go_module.sh");
 const CARGO_SCRIPT: &str = include_str!("scripts/cargo.sh");
-const RUSTC_SCRIPT: &str =
-    r#"rustc --edition 2021 -O -g --cap-lints warn --crate-name node -o "$OUT/node" "$1""#;
-const C_SCRIPT: &str = include_str!("scripts/c.sh");
+const RUSTC_SCRIPT: &str = concat!(
+    include_str!("scripts/standards.sh"),
+    include_str!("scripts/rustc.sh")
+);
+const C_SCRIPT: &str = concat!(
+    include_str!("scripts/standards.sh"),
+    include_str!("scripts/c.sh")
+);
+const CMAKE_SCRIPT: &str = include_str!("scripts/cmake.sh");
+const MAKE_SCRIPT: &str = include_str!("scripts/make.sh");
 
-pub(super) fn go_step(project: &Project, entry: &SourceFile) -> BuildStep {
+/// The standards of C, newest first. Compilers accept the names of drafts also after their release.
+const C_STANDARDS: &str = "gnu2x gnu17 gnu90";
+/// Like [`C_STANDARDS`], for C++.
+const CPP_STANDARDS: &str = "gnu++2c gnu++2b gnu++2a gnu++17 gnu++14";
+
+pub(super) fn go_recipe(target: Target<'_>) -> Recipe {
+    let Target { project, entry, .. } = target;
     let module = project.find_manifest(&entry.path, "go.mod");
     let is_sibling = |file: &SourceFile| file.language == Language::Go && file.dir() == entry.dir();
     let is_other_program = |file| is_sibling(file) && file.has_main() && file.path != entry.path;
     // Building the package respects build constraints, but fails if it has two `main` functions.
     let files = if module.is_none() || project.files.iter().any(is_other_program) {
-        with_modules(project, entry, is_sibling)
+        target.with_modules(is_sibling)
     } else {
-        vec![project.root.join(entry.dir())]
+        vec![target.absolute(entry.dir())]
     };
 
-    let dir = project.root.join(module.unwrap_or(entry.dir()));
-    let mut step = BuildStep::new("go", GO_SCRIPT, dir.clone(), files);
-    step.dependencies = Some(Dependencies::Go(dir));
-    if project.find_manifest(&entry.path, "go.work").is_some() {
-        step.env.push(("HAS_WORKSPACE", "1".to_owned()));
-    }
-    step
+    let dir = module.unwrap_or(entry.dir());
+    let workspace = project.find_manifest(&entry.path, "go.work");
+    let env = Vec::from_iter(workspace.map(|_| ("HAS_WORKSPACE", "1")));
+    let step = target.compiling(Step {
+        dependencies: Some(Dependencies::Go(project.root.join(dir))),
+        tools: vec!["go"],
+        ..target.step(GO_SCRIPT, dir, files, &env)
+    });
+    executable_recipe(target, vec![step])
 }
 
-pub(super) fn rust_step(project: &Project, entry: &SourceFile) -> BuildStep {
+/// Returns the recipe of a program that `steps` build as `$OUT/node`.
+fn executable_recipe(target: Target<'_>, steps: Vec<Step>) -> Recipe {
+    target.recipe(steps, Program::new(target.out().join("node"), &[]))
+}
+
+pub(super) fn rust_recipe(target: Target<'_>) -> Recipe {
+    let Target { project, entry, .. } = target;
     let Some(dir) = project.find_manifest(&entry.path, "Cargo.toml") else {
-        let file = project.root.join(&entry.path);
-        return BuildStep::new("rustc", RUSTC_SCRIPT, project.root.clone(), vec![file]);
+        let files = vec![target.absolute(&entry.path)];
+        let step = target.compiling(Step {
+            tools: vec!["rustc"],
+            ..target.step(RUSTC_SCRIPT, Path::new(""), files, &[])
+        });
+        return executable_recipe(target, vec![step]);
     };
 
-    // Cargo reports the error if the manifest is invalid.
-    let manifest: Value =
-        toml::from_str(&project.read(&dir.join("Cargo.toml"))).unwrap_or_default();
+    let manifest = project.read_toml(&dir.join("Cargo.toml"));
     let path = entry.path.strip_prefix(dir).unwrap_or(&entry.path);
     let name = cargo_binary_name(&manifest, path)
         .unwrap_or("node")
         .trim_end_matches(".rs");
-    BuildStep {
-        env: vec![("NAME", name.to_owned())],
+    let step = target.compiling(Step {
         dependencies: Some(Dependencies::Cargo),
-        ..BuildStep::new("cargo", CARGO_SCRIPT, project.root.join(dir), Vec::new())
+        tools: vec!["cargo"],
+        ..target.step(CARGO_SCRIPT, dir, Vec::new(), &[("NAME", name)])
+    });
+
+    let mut recipe = executable_recipe(target, vec![step]);
+    // `cargo run` also gives these variables to the program.
+    if let Some(dir) = project.find_manifest(&entry.path, ".cargo/config.toml") {
+        let config = dir.join(".cargo/config.toml");
+        let has_variables = project.read_toml(&config)["env"].is_object();
+        recipe.program.guess = has_variables.then(|| describe_ignored(&config));
     }
+    recipe
 }
 
 /// Returns the name of the binary whose source is at `path`, relative to its `Cargo.toml`.
@@ -83,39 +115,69 @@ fn cargo_binary_name<'a>(manifest: &'a Value, path: &'a Path) -> Option<&'a str>
     }
 }
 
-pub(super) fn c_step(project: &Project, entry: &SourceFile, settings: &Settings) -> BuildStep {
-    let files = with_modules(project, entry, |file| {
-        file.language == entry.language || file.language == Language::C
-    });
-    let (compiler, command) = match entry.language {
-        Language::C => ("cc", "cc"),
-        _ => ("c++", "c++ -std=gnu++20"),
+pub(super) fn c_recipe(target: Target<'_>) -> Recipe {
+    let Target { project, entry, .. } = target;
+    let (language, standards) = match entry.language {
+        Language::C => ("c", C_STANDARDS),
+        _ => ("c++", CPP_STANDARDS),
     };
-    let mut step = BuildStep::new(compiler, C_SCRIPT, project.root.clone(), files);
-    step.env = vec![
-        ("COMPILER", command.to_owned()),
-        ("HEADERS", header_search_path(project)),
+    let compiler = entry.language.facts().tools[0];
+    let env = [
+        ("COMPILER", compiler),
+        ("SOURCE_KIND", language),
+        ("STANDARDS", standards),
+        ("HEADERS", &header_search_path(project)),
     ];
+    let files =
+        target.with_modules(|file| file.language == entry.language || file.language == Language::C);
+    let plain = Step {
+        tools: vec![compiler],
+        ..target.step(C_SCRIPT, Path::new(""), files, &env)
+    };
 
-    let cmake_dir = project.find_top_manifest(&entry.path, "CMakeLists.txt");
-    let make_dir = ["Makefile", "makefile"]
-        .iter()
-        .find_map(|name| project.find_manifest(&entry.path, name));
-    let absolute = |dir: &Path| project.root.join(dir).display().to_string();
+    let Some((manifest, mut own)) = own_c_build(target) else {
+        return executable_recipe(target, vec![target.compiling(plain)]);
+    };
+    own.tools.push(compiler);
+    // If the project's own build has not made the program, the compiler alone is often enough.
+    let fallback = Step {
+        remedy: describe_ignored(&manifest),
+        skip_if_exists: vec![target.out().join("node")],
+        ..plain
+    };
+    executable_recipe(target, vec![own, fallback])
+}
 
-    // Without the tool, the compiler alone is enough for most projects.
-    if let Some(dir) = cmake_dir
-        && is_installed("cmake", settings)
-    {
-        step.tools.insert(0, "cmake");
-        step.env.push(("CMAKE_DIR", absolute(dir)));
-    } else if let Some(dir) = make_dir
-        && is_installed("make", settings)
-    {
-        step.tools.insert(0, "make");
-        step.env.push(("MAKE_DIR", absolute(dir)));
+/// Returns the manifest of the project's own build, and the step that uses it.
+fn own_c_build(target: Target<'_>) -> Option<(PathBuf, Step)> {
+    let Target { project, entry, .. } = target;
+    let step = |tool, script, variable, dir, blame| {
+        let args = vec![target.absolute(&entry.path)];
+        Step {
+            blame,
+            tools: vec![tool],
+            is_optional: true,
+            ..target.step(
+                script,
+                Path::new(""),
+                args,
+                &[(variable, &target.absolute(dir))],
+            )
+        }
+    };
+
+    if let Some(dir) = project.find_top_manifest(&entry.path, "CMakeLists.txt") {
+        // Splitbrain chooses the options and the target.
+        let cmake = step("cmake", CMAKE_SCRIPT, "CMAKE_DIR", dir, Blame::SourceLine);
+        return Some((dir.join("CMakeLists.txt"), cmake));
     }
-    step
+    ["GNUmakefile", "makefile", "Makefile"]
+        .iter()
+        .find_map(|name| {
+            let dir = project.find_manifest(&entry.path, name)?;
+            let make = step("make", MAKE_SCRIPT, "MAKE_DIR", dir, Blame::Always);
+            Some((dir.join(name), make))
+        })
 }
 
 /// Returns the directories in which the compiler looks for headers, separated by colons.

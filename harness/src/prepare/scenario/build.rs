@@ -10,32 +10,26 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use results::document::StopReason;
-use results::quote::escape_and_truncate_end;
+use results::quote::escape_and_truncate_middle;
 use results::run_dir::{PROGRAMS_DIR, remove_tree};
 use workloads::event::{OutputTail, Symptom};
 
 use super::inputs::cache_key;
 use super::programs::Programs;
-use super::steps::{Step, StepKind, assign_seeds, find_steps};
+use super::steps::{Step, StepKind, assign_seeds, find_steps, plan_step};
 use super::{NOMINAL_DURATION_S, Root, staging};
 use crate::os::terminal;
-use crate::prepare::build::{
-    BuildCommand, Builder, CacheEntry, CommandError, CommandFailure, Dependencies, find_excuse,
-    shell_program,
-};
+use crate::prepare::build::{self, Builder, CacheEntry, CommandFailure, Finding, Plan};
 use crate::prepare::copy_project;
-use crate::prepare::race_detector::EXEMPTIONS_SCRIPT;
-use crate::prepare::recipe::GO_MODULE_SCRIPT;
 use crate::program::diagnose::find_known_error;
 use crate::program::sandbox_policy::builds_offline;
-use crate::program::{Grant, Program};
 use crate::supervisor::ClockMode;
 use crate::supervisor::cancellation::Cancellation;
 
 /// The directory of the logs in a cache entry.
 const LOGS_DIR: &str = "logs";
 /// Maximum length of the reason why the machine may have made a build fail.
-const MAX_EXCUSE_CHARS: usize = 400;
+const MAX_EXCUSE_CHARS: usize = 600;
 
 /// A step that did not succeed.
 pub(super) struct FailedStep {
@@ -147,7 +141,10 @@ pub(super) async fn build(
 fn input_files(programs: &Programs<'_>, root: Root, steps: &[Step]) -> BTreeMap<String, String> {
     let mut files = programs.files(root);
     // Go reads no input files except sources, so scenarios with different ones share its builds.
-    if steps.iter().all(|step| step.kind == StepKind::GoBuild) {
+    if steps
+        .iter()
+        .all(|step| matches!(step.kind, StepKind::GoSetup | StepKind::GoBuild))
+    {
         files.retain(|path, _| path.ends_with(".go") || path.ends_with("go.mod"));
     }
     files.retain(|path, _| !staging::is_in_copy(programs.scenario, path));
@@ -164,7 +161,6 @@ async fn run_steps(
 ) -> Result<(), FailedStep> {
     let root = entry.join(PROGRAMS_DIR);
     let logs_dir = entry.join(LOGS_DIR);
-    let cpu_limit = stop.limits.cpu_limit(NOMINAL_DURATION_S);
     let builder = Builder::new(
         &root,
         entry,
@@ -173,109 +169,43 @@ async fn run_steps(
             .is_some_and(|dir| builds_offline(dir, programs.settings)),
     );
 
-    for step in steps {
-        if programs.settings.announces_builds && matches!(step.kind, StepKind::Tests(_)) {
-            terminal::eprintln("Building the tests. With an empty cache, this can take minutes.");
+    let builds_tests = steps
+        .iter()
+        .any(|step| matches!(step.kind, StepKind::Tests(_)));
+    if programs.settings.announces_builds && builds_tests {
+        terminal::eprintln("Building the tests. With an empty cache, this can take minutes.");
+    }
+
+    let plan = Plan {
+        steps: Vec::from_iter(steps.iter().map(|step| plan_step(programs, step, &root))),
+        settings: programs.settings,
+        logs_dir: &logs_dir,
+        cpu_limit: stop.limits.cpu_limit(NOMINAL_DURATION_S),
+    };
+    let result = tokio::select! {
+        result = builder.run_plan(&plan) => result,
+        reason = stop.cancelled() => {
+            let error = BuildError::Stopped(reason);
+            return Err(FailedStep { process: 0, error });
         }
+    };
 
-        let dir = match &step.program.dir {
-            Some(dir) => root.join(dir),
-            None => root.clone(),
-        };
-        let dependencies = match step.kind {
-            StepKind::GoBuild => Dependencies::Go(dir.clone()),
-            StepKind::Tests(tool) => tool.dependencies(&dir),
-            StepKind::Build | StepKind::Prepare => Dependencies::Declared,
-        };
-        let command = BuildCommand {
-            settings: programs.settings,
-            program: step_program(programs, step, &root, dir),
-            name: &step.log_name(programs.layout),
-            logs_dir: &logs_dir,
-            cpu_limit,
-        };
-
-        let execution = async {
-            if step.kind == StepKind::GoBuild && is_submission(programs) {
-                builder
-                    .run(go_setup(&command, programs.detects_races), None)
-                    .await?;
-            }
-            let Some(seed) = step.seed else {
-                return builder.run(command, Some(&dependencies)).await;
-            };
-            for reason in builder.run_in_virtual_time(&command, seed).await? {
-                *determinism_reasons += &format!("a [[prepare]] command {reason}\n");
-            }
-            Ok(())
-        };
-        let result = tokio::select! {
-            result = execution => result.map_err(|error| BuildError::new(step, error)),
-            reason = stop.cancelled() => Err(BuildError::Stopped(reason)),
-        };
-        result.map_err(|error| FailedStep {
-            process: step.process,
-            error,
-        })?;
+    let built = result.map_err(|failed| FailedStep {
+        process: steps[failed.index].process,
+        error: BuildError::new(&steps[failed.index], *failed),
+    })?;
+    for reason in built.nondeterminism {
+        *determinism_reasons += &format!("a [[prepare]] command {reason}\n");
     }
     Ok(())
 }
 
-/// Returns whether the programs are graded, or solve the exercise of a built-in scenario.
-fn is_submission(programs: &Programs<'_>) -> bool {
-    let name = &programs.scenario.options.workload;
-    programs.settings.trust().is_graded() || workloads::scenario::built_in(name).is_some()
-}
-
-/// Returns the program of a step that works in `dir`, within the copy at `root`.
-fn step_program(programs: &Programs<'_>, step: &Step, root: &Path, dir: PathBuf) -> Program {
-    let mut program = Program {
-        dir: Some(dir),
-        folder: Some(root.to_owned()),
-        ..step.program.clone()
-    };
-    if let Some(checkout) = &programs.checkout
-        && matches!(step.kind, StepKind::Tests(_))
-    {
-        checkout.expose_to(&mut program, false);
-        program.env.push(top_variable(root));
-    }
-    program
-}
-
-/// Returns the variable by which scripts find the top of the copy.
-fn top_variable(root: &Path) -> (String, String) {
-    let real_root = root.canonicalize().unwrap_or_else(|_| root.to_owned());
-    ("TOP".to_owned(), real_root.display().to_string())
-}
-
-/// Returns the command that prepares a submission for `go_build`, as the recipe of Go does.
-fn go_setup<'a>(go_build: &BuildCommand<'a>, detects_races: bool) -> BuildCommand<'a> {
-    let mut script = GO_MODULE_SCRIPT.to_owned();
-    if detects_races {
-        script += "cd \"$TOP\" || exit\n";
-        script += EXEMPTIONS_SCRIPT;
-    }
-    let root = go_build.program.folder.clone().unwrap_or_default();
-    let program = Program {
-        dir: go_build.program.dir.clone(),
-        folder: Some(root.clone()),
-        env: vec![top_variable(&root)],
-        grants: vec![Grant::Write(root)],
-        ..shell_program(&script, Vec::new())
-    };
-    BuildCommand {
-        program,
-        ..*go_build
-    }
-}
-
 impl BuildError {
     /// Classifies the failure of `step`.
-    fn new(step: &Step, error: CommandError) -> Self {
+    fn new(step: &Step, failed: build::FailedStep) -> Self {
+        let error = failed.error;
         let command = step.text.clone();
         let is_preparation = step.kind == StepKind::Prepare;
-        let excuse = find_excuse(&error, &error.output.join("\n"));
 
         let reason = match error.failure {
             CommandFailure::Host(reason) => reason,
@@ -290,14 +220,22 @@ impl BuildError {
                 "`{command}` was stopped because it made no progress for {} s",
                 period.as_secs()
             )),
-            CommandFailure::Failed(_) if !is_preparation && let Some(excuse) = excuse => {
-                StopReason::HostOrProgram(escape_and_truncate_end(&excuse, MAX_EXCUSE_CHARS))
+            CommandFailure::Failed(_)
+                if !is_preparation && let Finding::Undecided(reason) = &failed.finding =>
+            {
+                let reason = escape_and_truncate_middle(reason.trim_end(), MAX_EXCUSE_CHARS);
+                StopReason::HostOrProgram(reason)
             }
             CommandFailure::Failed(failure) => {
+                let tools = match failed.finding {
+                    Finding::Fault { tools, .. } => tools,
+                    Finding::Undecided(_) => String::new(),
+                };
                 return Self::Failed(Box::new(Symptom::BuildFailed {
                     is_preparation,
                     lacks_dir: step.kind == StepKind::Build && step.program.dir.is_none(),
                     command,
+                    tools,
                     failure,
                     output: OutputTail::of_build(&error.output, find_known_error(&error.output)),
                 }));

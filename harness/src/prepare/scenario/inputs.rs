@@ -56,8 +56,8 @@ pub(super) fn cache_key(
 
     let mut texts = Vec::new();
     for step in steps {
-        // The scripts of the recorder name no inputs.
-        if let StepKind::Tests(_) = step.kind {
+        // Splitbrain's own scripts name no inputs.
+        if let StepKind::GoSetup | StepKind::Tests(_) = step.kind {
             texts.push(step.text.clone());
             continue;
         }

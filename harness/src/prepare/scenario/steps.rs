@@ -10,9 +10,10 @@ use workloads::scenario::Layout;
 use super::programs::Programs;
 use super::test_build::TestTool;
 use super::{Root, go};
-use crate::prepare::build::is_go_variable;
-use crate::prepare::race_detector::cgo_variable;
-use crate::program::Program;
+use crate::prepare::build::{self, Blame, Dependencies, is_go_variable, shell_program};
+use crate::prepare::race_detector::{EXEMPTIONS_SCRIPT, cgo_variable};
+use crate::prepare::recipe::{GO_MODULE_SCRIPT, POINTS_REMEDY, tools_in};
+use crate::program::{Grant, Program};
 
 /// One command of a root.
 pub(super) struct Step {
@@ -31,6 +32,8 @@ pub(super) struct Step {
 pub(super) enum StepKind {
     /// The `build` key of a process, unless it is `go build`.
     Build,
+    /// The preparation of a submission for `go build`, as in the recipe of Go.
+    GoSetup,
     /// `go build`, which reads only sources. It may be the first half of `go run`.
     GoBuild,
     /// The first half of `go test` or `cargo test`.
@@ -41,11 +44,11 @@ pub(super) enum StepKind {
 
 impl Step {
     /// Returns the start of the names of the step's logs.
-    pub(super) fn log_name(&self, layout: &Layout) -> String {
+    fn log_name(&self, layout: &Layout) -> String {
         let id = &layout.ids[self.process];
         match self.kind {
-            StepKind::Build | StepKind::GoBuild | StepKind::Tests(_) => format!("{id}.build"),
             StepKind::Prepare => format!("{id}.prepare"),
+            _ => format!("{id}.build"),
         }
     }
 }
@@ -85,7 +88,89 @@ pub(super) fn find_steps(programs: &Programs<'_>, root: Root) -> Vec<Step> {
             None => true,
         });
     }
-    distinct
+
+    let mut steps = Vec::new();
+    for step in distinct {
+        if step.kind == StepKind::GoBuild && is_submission(programs) {
+            steps.push(go_setup(&step, programs.detects_races));
+        }
+        steps.push(step);
+    }
+    steps
+}
+
+/// Returns whether the programs are graded, or solve the exercise of a built-in scenario.
+fn is_submission(programs: &Programs<'_>) -> bool {
+    let name = &programs.scenario.options.workload;
+    programs.settings.trust().is_graded() || workloads::scenario::built_in(name).is_some()
+}
+
+fn go_setup(go_build: &Step, detects_races: bool) -> Step {
+    let mut script = GO_MODULE_SCRIPT.to_owned();
+    if detects_races {
+        script += "cd \"$TOP\" || exit\n";
+        script += EXEMPTIONS_SCRIPT;
+    }
+    Step {
+        kind: StepKind::GoSetup,
+        text: go_build.text.clone(),
+        program: Program {
+            dir: go_build.program.dir.clone(),
+            ..shell_program(&script, Vec::new())
+        },
+        ..*go_build
+    }
+}
+
+/// Returns the form of `step` that runs in the copy at `root`.
+pub(super) fn plan_step(programs: &Programs<'_>, step: &Step, root: &Path) -> build::Step {
+    let dir = match &step.program.dir {
+        Some(dir) => root.join(dir),
+        None => root.to_owned(),
+    };
+    let dependencies = match step.kind {
+        StepKind::GoSetup => None,
+        StepKind::GoBuild => Some(Dependencies::Go(dir.clone())),
+        StepKind::Tests(tool) => Some(tool.dependencies(&dir)),
+        StepKind::Build | StepKind::Prepare => Some(Dependencies::Declared),
+    };
+
+    let mut program = Program {
+        dir: Some(dir),
+        folder: Some(root.to_owned()),
+        ..step.program.clone()
+    };
+    if step.kind == StepKind::GoSetup {
+        program.grants.push(Grant::Write(root.to_owned()));
+        program.env.push(top_variable(root));
+    } else if let Some(checkout) = &programs.checkout
+        && matches!(step.kind, StepKind::Tests(_))
+    {
+        checkout.expose_to(&mut program, false);
+        program.env.push(top_variable(root));
+    }
+
+    // In a grade, the command is the teacher's.
+    let is_graded = programs.settings.trust().is_graded();
+    let blame = match step.kind {
+        StepKind::GoSetup => Blame::Never,
+        _ if is_graded => Blame::SourceLine,
+        _ => Blame::Always,
+    };
+    build::Step {
+        log_name: step.log_name(programs.layout),
+        dependencies,
+        tools: tools_in(&step.text),
+        remedy: if is_graded { POINTS_REMEDY } else { "" }.to_owned(),
+        seed: step.seed,
+        ..build::Step::new(program, blame)
+    }
+}
+
+/// Returns the variable by which scripts find the top of the copy.
+fn top_variable(root: &Path) -> (String, String) {
+    let real_root = root.canonicalize().unwrap_or_else(|_| root.to_owned());
+    ("TOP".to_owned(), real_root.display().to_string())
 }
 
 fn build_steps(programs: &Programs<'_>, process: usize) -> Vec<Step> {

@@ -36,8 +36,6 @@ pub(crate) enum Lack {
     Time,
     /// A tool or a library, or a newer version of it, during a build.
     Toolchain,
-    /// A compiler that accepts the code of a dependency.
-    Dependency,
 }
 
 /// A pattern for the lines of one message.

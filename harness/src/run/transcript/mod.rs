@@ -148,6 +148,7 @@ pub async fn run_transcript(
         spec: &spec,
         nodes: &nodes,
         outcome: &outcome,
+        has_begun: output.lines.iter().any(|line| line.starts_with('{')),
     };
     let circumstances = ended.circumstances(cause);
     let conclusion = conclude(outcome.report.checks, &circumstances);

@@ -37,7 +37,7 @@ impl Manifests {
         })
     }
 
-    /// Converts the absolute path of a directory in the project.
+    /// Converts the absolute path of a file or directory in the project.
     pub(super) fn relative<'a>(&self, dir: &'a Path) -> &'a Path {
         dir.strip_prefix(self.root.path()).unwrap_or(Path::new(""))
     }
@@ -70,7 +70,7 @@ impl Manifests {
     /// Returns the text of a file. One that cannot be read is empty here, and the build reports it.
     pub(super) fn read(&self, file: &Path) -> String {
         let bytes = self.root.read(file, MAX_FILE_BYTES).unwrap_or_default();
-        String::from_utf8_lossy(&bytes).into_owned()
+        checker::text::decode_lossy(&bytes).into_owned()
     }
 
     /// Returns the text of each file in and below `top` that has one of `names`.

@@ -10,13 +10,15 @@
 //! - `manifests`: finds the files that declare dependencies.
 //! - `go`, `go_module`: fill the caches that all Go builds read.
 //! - `cargo_sources`: finds the addresses in Cargo's manifests.
-//! - `packages`: downloads for Cargo, npm and pip, which belong to one project.
+//! - `pnpm_lock`: finds the versions in the lock file of pnpm.
+//! - `packages`: downloads for Cargo, npm, pnpm and pip, which belong to one project.
 
 mod cargo_sources;
 mod go;
 mod go_module;
 mod manifests;
 mod packages;
+mod pnpm_lock;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -36,6 +38,7 @@ use crate::program::sandbox_policy::{host_user, local_mirrors, uses_only_registr
 use crate::program::{Grant, Program, Settings};
 pub(crate) use go::{GoCaches, is_go_variable};
 use manifests::Manifests;
+pub(crate) use pnpm_lock::PNPM_LOCK;
 
 /// Variables that let package managers verify TLS certificates behind a proxy.
 const CERTIFICATE_VARS: [&str; 4] = [
@@ -55,15 +58,18 @@ pub(crate) enum Dependencies {
     Go(PathBuf),
     /// Those of all Cargo packages in the project, which share their compiled dependencies.
     Cargo,
-    /// Those of the npm packages in and below `dir`.
-    Npm { dir: PathBuf, omits_dev: bool },
-    /// The lines of a `requirements.txt`. They are not needed if the interpreter already has all
-    /// `imports`, which are separated by spaces.
+    /// Those of the npm packages in and below this directory.
+    Npm(PathBuf),
+    /// The versions in the `pnpm-lock.yaml` of this directory.
+    Pnpm(PathBuf),
+    /// The packages for the interpreter `python` in a `requirements` file, which an earlier step
+    /// may have written.
     Pip {
         python: String,
-        requirements: String,
-        imports: Option<String>,
+        requirements: PathBuf,
     },
+    /// The library with which Poetry reads its manifest, for the interpreter of this name.
+    PoetryCore(String),
     /// Everything that the manifests of the project declare, for an arbitrary build command.
     Declared,
 }
@@ -145,28 +151,29 @@ impl<'a> PendingBuild<'a> {
         match dependencies {
             Dependencies::Go(dir) => self.provide_go(manifests, manifests.relative(dir)).await,
             Dependencies::Cargo => self.provide_cargo(manifests).await,
-            Dependencies::Npm { dir, omits_dev } => {
-                self.provide_npm(manifests, manifests.relative(dir), *omits_dev)
-                    .await
-            }
+            Dependencies::Npm(dir) => self.provide_npm(manifests, manifests.relative(dir)).await,
+            Dependencies::Pnpm(dir) => self.provide_pnpm(manifests, manifests.relative(dir)).await,
             Dependencies::Pip {
                 python,
                 requirements,
-                imports,
             } => {
-                self.provide_pip(python, requirements, imports.as_deref())
-                    .await
+                let text = manifests.read(manifests.relative(requirements));
+                self.provide_pip(python, &text).await
             }
+            Dependencies::PoetryCore(python) => self.provide_pip(python, "poetry-core").await,
             Dependencies::Declared => {
                 for dir in manifests.dirs_with("go.mod") {
                     self.provide_go(manifests, dir).await?;
                 }
                 self.provide_cargo(manifests).await?;
-                self.provide_npm(manifests, Path::new(""), false).await?;
+                self.provide_npm(manifests, Path::new("")).await?;
+                if manifests.contains(PNPM_LOCK.as_ref()) {
+                    self.provide_pnpm(manifests, Path::new("")).await?;
+                }
 
                 let files = manifests.read_all(Path::new(""), &["requirements.txt"]);
                 let requirements = files.into_values().collect::<Vec<_>>().join("\n");
-                self.provide_pip("python3", &requirements, None).await
+                self.provide_pip("python3", &requirements).await
             }
         }
     }

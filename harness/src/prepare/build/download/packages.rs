@@ -1,9 +1,11 @@
-//! The downloads for Cargo, npm and pip. Each belongs to one project, whose build may change it.
+//! The downloads for Cargo, npm, pnpm and pip. Each belongs to one project, whose build may
+//! change it.
 
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use super::pnpm_lock::{PNPM_LOCK, registry_packages};
 use super::{Download, Manifests, PendingBuild, cargo_sources};
 use crate::prepare::project::static_regex;
 use crate::program::Grant;
@@ -12,6 +14,7 @@ use crate::program::sandbox_policy::uses_only_registries;
 const CARGO_SCRIPT: &str = include_str!("scripts/cargo.sh");
 const NPM_SCRIPT: &str = include_str!("scripts/npm.sh");
 const NPM_GUARD: &str = include_str!("scripts/npm_guard.cjs");
+const PNPM_SCRIPT: &str = include_str!("scripts/pnpm.sh");
 const PIP_SCRIPT: &str = include_str!("scripts/pip.sh");
 
 /// The subdirectory of a download for the manifests, so that none can replace a file of the tool.
@@ -61,7 +64,6 @@ impl PendingBuild<'_> {
         &mut self,
         manifests: &Manifests,
         top: &Path,
-        omits_dev: bool,
     ) -> io::Result<()> {
         let mut dirs = manifests.dirs_with("package.json");
         dirs.retain(|dir| dir.starts_with(top));
@@ -69,17 +71,17 @@ impl PendingBuild<'_> {
             return Ok(());
         }
 
-        let names = ["package.json", "package-lock.json", "npm-shrinkwrap.json"];
+        let names = [
+            "package.json",
+            "package-lock.json",
+            "npm-shrinkwrap.json",
+            "yarn.lock",
+        ];
         let files = manifests.read_all(Path::new(""), &names);
-        let key = format!("npm {top:?} {omits_dev}");
+        let key = format!("npm {top:?}");
         let mut download = Download::of_manifests(&key, NPM_SCRIPT, &dirs, files);
         let guard = NPM_GUARD.to_owned();
         download.files.insert("npm_guard.cjs".into(), guard);
-        if omits_dev {
-            download
-                .env
-                .push(("npm_config_omit".to_owned(), "dev".to_owned()));
-        }
 
         let dir = self.download(download).await?;
         self.set_var("npm_config_cache", dir.join("cache"));
@@ -88,26 +90,41 @@ impl PendingBuild<'_> {
         Ok(())
     }
 
-    pub(super) async fn provide_pip(
+    pub(super) async fn provide_pnpm(
         &mut self,
-        python: &str,
-        requirements: &str,
-        imports: Option<&str>,
+        manifests: &Manifests,
+        dir: &Path,
     ) -> io::Result<()> {
+        let lock = manifests.read(&dir.join(PNPM_LOCK));
+        let packages = registry_packages(&lock).join("\n");
+        let download = Download {
+            key: format!("pnpm {packages}"),
+            script: PNPM_SCRIPT,
+            files: BTreeMap::from([("packages".into(), packages)]),
+            ..Download::default()
+        };
+
+        let dir = self.download(download).await?;
+        self.set_var("pnpm_config_store_dir", dir.join("store"));
+        self.set_var("pnpm_config_offline", "true");
+        // Otherwise pnpm asks the registry about the age of each version.
+        self.set_var("pnpm_config_trust_lockfile", "true");
+        // Otherwise it fetches the version of itself that the project names.
+        self.set_var("pnpm_config_pm_on_fail", "ignore");
+        self.program.grants.push(Grant::Write(dir));
+        Ok(())
+    }
+
+    pub(super) async fn provide_pip(&mut self, python: &str, requirements: &str) -> io::Result<()> {
         let wanted = named_requirements(requirements).join("\n");
         if wanted.is_empty() {
             return Ok(());
         }
 
-        let mut args = vec![python.to_owned()];
-        if let Some(imports) = imports {
-            args.push(imports.to_owned());
-        }
-
         let download = Download {
-            key: format!("pip {python} {wanted} {imports:?}"),
+            key: format!("pip {python} {wanted}"),
             script: PIP_SCRIPT,
-            args,
+            args: vec![python.to_owned()],
             files: BTreeMap::from([("requirements.txt".into(), wanted)]),
             ..Download::default()
         };

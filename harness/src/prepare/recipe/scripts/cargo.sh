@@ -8,7 +8,12 @@ mkdir -p "$SCRATCH" && echo "$PWD" >"$SCRATCH/package"
 # Newer compilers have more lints, so treat the package as Cargo treats a dependency. Unlike
 # RUSTFLAGS, this variable adds to the flags of the project.
 export CARGO_BUILD_RUSTFLAGS="$CARGO_BUILD_RUSTFLAGS --cap-lints warn"
+export CARGO_BUILD_WARNINGS=allow
 
-cargo build --quiet --release --bin="$NAME" --config profile.release.debug=true \
-    --config 'profile.release.package."*".debug=false' &&
-    cp "$CARGO_TARGET_DIR/release/$NAME" "$OUT/node"
+cargo build --quiet --release --bin="$NAME" --message-format=json-render-diagnostics \
+    --config profile.release.debug=true --config 'profile.release.package."*".debug=false' \
+    >"$OUT/messages" || exit
+
+# The configuration of the project decides in which subdirectory the binary is.
+binary=$(sed -n 's,.*"executable":".*/scratch/target/\([^"]*\)".*,\1,p' "$OUT/messages")
+cp "$CARGO_TARGET_DIR/$binary" "$OUT/node"

@@ -6,6 +6,9 @@ export npm_config_cache="$PWD/cache"
 export npm_config_ignore_scripts=true npm_config_git=/bin/false npm_config_script_shell=/bin/false
 export npm_config_bin_links=false
 
+# The manifest may ask for another package manager, or another version of Node.js.
+export npm_config_force=true
+
 # A lock file chooses where packages go, and Node.js loads modules from the home directory.
 export HOME=/nonexistent
 

@@ -1,8 +1,4 @@
-# Downloads the packages in ./requirements.txt into ./wheels with the interpreter $1, unless that
-# already has all of the modules in $2.
-if test $# -gt 1; then
-    "$1" -c 'import importlib.util as u, sys; sys.exit(not all(map(u.find_spec, sys.argv[1:])))' $2 && exit
-fi
+# Downloads the packages in ./requirements.txt into ./wheels with the interpreter $1.
 
 # pip would run the `setup.py` of a source distribution to learn its dependencies. A wheel can require
 # one by its URL despite --only-binary, so pip must not start any process.
