@@ -38,6 +38,8 @@ pub(super) struct ProbeOutcome {
     pub(super) subcommand: Option<String>,
     /// The summary of the run, or the error of the build.
     pub(super) summary: String,
+    /// The last lines of the program's stderr, or the first ones of the build's output.
+    pub(super) output: Vec<String>,
 }
 
 /// The settings of probes.
@@ -125,10 +127,12 @@ impl Prober {
         } else {
             ProbeResult::Responded
         };
+        let node = document.nodes.first();
         Ok(ProbeOutcome {
             result,
             subcommand: None,
-            summary: document.summary,
+            summary: document.headline(),
+            output: node.map(|node| node.stderr_tail.clone()).unwrap_or_default(),
         })
     }
 }

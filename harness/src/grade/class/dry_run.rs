@@ -4,23 +4,22 @@ use std::io;
 
 use results::quote::shell_quote;
 use serde::Serialize;
-use workloads::suite::Suite;
+use workloads::suite::{Item, Suite};
 
 use super::roster::RosterEntry;
 use crate::grade::Finder;
 use crate::grade::layout::{SubmissionLayout, check_files};
-use crate::prepare::{Recipe, Workspace};
+use crate::prepare::{PrepareError, Recipe, Workspace};
 use crate::program::Settings;
 use crate::program::sandbox_policy::ScratchDir;
 
-/// The plan for one submission, or for one of its items. Paths are relative to the submission's top
-/// directory.
+/// The plan for one program of a submission. Paths are relative to the submission's top directory.
 #[derive(Clone, Default, Serialize)]
 pub(crate) struct SubmissionPlan {
     name: String,
-    /// The item, if each has its own program.
+    /// The items that its name or a setting gives it, if each item has its own program.
     #[serde(skip_serializing_if = "Option::is_none")]
-    item: Option<String>,
+    items: Option<Vec<String>>,
     /// The entry point, unless the suite runs the whole directory or a custom build creates it.
     program: Option<String>,
     /// The custom build command, or the tool that builds the program.
@@ -52,7 +51,7 @@ pub(super) fn plan_all(
     Ok(plans)
 }
 
-/// Returns the plan of an unpacked submission, or one per item if each has its own program.
+/// Returns the plan of an unpacked submission, or one per program if the items may differ in that.
 fn plan_submission(
     workspace: &Workspace,
     entry: &RosterEntry,
@@ -83,21 +82,58 @@ fn plan_submission(
         return vec![plan];
     }
 
-    let finder = Finder::new(workspace, &entry.options, &[]);
-    let mut item_plans = Vec::new();
-    for item in &suite.items {
-        let mut item_plan = plan.clone();
-        item_plan.item = Some(item.id.clone());
-        if !item.is_sub_suite() {
-            match finder.find_by_name(suite, item) {
-                Ok(Some(recipe)) => item_plan.set_recipe(workspace, entry, &recipe),
-                Ok(None) => {}
-                Err(error) => item_plan.error = Some(error.message),
-            }
+    plan.items = Some(Vec::new());
+    plan_programs(&plan, workspace, entry, suite)
+}
+
+/// Returns a copy of `blank` for each program that an item may run, and for each error.
+fn plan_programs(
+    blank: &SubmissionPlan,
+    workspace: &Workspace,
+    entry: &RosterEntry,
+    suite: &Suite,
+) -> Vec<SubmissionPlan> {
+    let mut plans: Vec<SubmissionPlan> = Vec::new();
+    let mut add = |choice: Result<Recipe, PrepareError>, item: Option<&Item>| {
+        let mut plan = blank.clone();
+        match choice {
+            Ok(recipe) => plan.set_recipe(workspace, entry, &recipe),
+            Err(error) => plan.error = Some(error.message),
         }
-        item_plans.push(item_plan);
+        let is_same =
+            |known: &SubmissionPlan| known.program == plan.program && known.error == plan.error;
+        let same = match plans.iter().position(is_same) {
+            Some(index) => &mut plans[index],
+            None => plans.push_mut(plan),
+        };
+        let ids = same.items.get_or_insert_default();
+        ids.extend(item.map(|item| item.id.clone()));
+    };
+
+    let finder = Finder::new(workspace, &entry.options, &[]);
+    let mut needs_probes = false;
+    for item in &suite.items {
+        let choice = if item.is_sub_suite() {
+            None
+        } else {
+            finder.find_by_name(suite, item).transpose()
+        };
+        match choice {
+            Some(choice) => add(choice, Some(item)),
+            None => needs_probes = true,
+        }
     }
-    item_plans
+
+    if needs_probes {
+        let candidates = workspace.candidates(&entry.options);
+        for path in candidates.paths() {
+            add(candidates.choose(&[path], &workspace.settings), None);
+        }
+        if let Some(error) = candidates.find_gap() {
+            add(Err(error), None);
+        }
+    }
+    plans
 }
 
 impl SubmissionPlan {
@@ -118,9 +154,11 @@ impl SubmissionPlan {
 
     /// Returns the name, the program, the build and the command.
     pub(crate) fn to_row(&self) -> Vec<String> {
-        let name = match &self.item {
-            Some(item) => format!("{}, item {item}", self.name),
+        let name = match self.items.as_deref() {
             None => self.name.clone(),
+            Some([]) => format!("{}, by probing", self.name),
+            Some([item]) => format!("{}, item {item}", self.name),
+            Some(items) => format!("{}, items {}", self.name, items.join(" ")),
         };
         let program = self.program.clone().unwrap_or_default();
         let build = self.build.clone().unwrap_or_default();
@@ -130,7 +168,7 @@ impl SubmissionPlan {
     /// Returns the command line, or the reason why there is none.
     fn describe_command(&self) -> String {
         if let Some(error) = &self.error {
-            return if self.item.is_some() {
+            return if self.items.is_some() {
                 error.clone()
             } else {
                 format!("not graded: {error}")
@@ -142,8 +180,6 @@ impl SubmissionPlan {
             words.join(" ")
         } else if self.build.is_some() {
             "chosen after the build".to_owned()
-        } else if self.item.is_some() {
-            "chosen by probing, if any".to_owned()
         } else {
             "the suite's commands".to_owned()
         }

@@ -77,16 +77,17 @@ impl Finder<'_> {
         let Some((_, outcome, path)) = likeliest else {
             return Ok(None);
         };
-        let mut error = Doubt::Unclaimed(&outcome.summary).to_error(search.item, &path);
-        match self.built.get(&path) {
-            // Choosing it would not help with this error.
-            Some(Err(failure)) if failure.kind.verdict() == Verdict::Unknown => {
-                error = failure.clone();
-            }
-            Some(Err(failure)) => error.output.clone_from(&failure.output),
-            _ => {}
+        // Choosing it would not help with this error.
+        if let Some(Err(failure)) = self.built.get(&path)
+            && failure.kind.verdict() == Verdict::Unknown
+        {
+            return Ok(Some(failure.clone()));
         }
-        Ok(Some(error))
+        let error = Doubt::Unclaimed(&outcome.summary).to_error(search.item, &path);
+        Ok(Some(PrepareError {
+            output: outcome.output,
+            ..error
+        }))
     }
 
     /// Returns the programs whose directories may not be the student's.

@@ -1,7 +1,8 @@
 //! Finds the program of one item in a project: by an explicit choice, else by its name, else by a
 //! probe that passes.
 //!
-//! If none of these applies, the item costs points only if every candidate belongs to another item.
+//! If none of these applies and every candidate belongs to another item, the nearest one that
+//! handles the requests runs. Only an item without such a program is not attempted.
 
 mod doubt;
 mod keys;
@@ -201,7 +202,7 @@ impl<'a> Finder<'a> {
         if let Some(error) = self.candidates.find_gap() {
             return Err(error);
         }
-        if let Some(found) = self.search_failing(search, &own_paths).await? {
+        if let Some(found) = self.search_nearest(search, &own_paths).await? {
             return Ok(found);
         }
         let reason = "found no program for this item. If there is one, add \
@@ -236,29 +237,39 @@ impl<'a> Finder<'a> {
                     }
                 }
             }
-            if let Some(choice) = self.choose_best(search, &attempts, relation)? {
+            let paths = select_stage(search.suite, search.item, attempts.keys());
+            if let Some(choice) = self.choose_best(search.item, &attempts, paths, relation)? {
                 return Ok(Some(choice));
             }
         }
         Ok(None)
     }
 
-    /// Chooses a program of another item that may be meant for this one too: it handles the
-    /// requests, or it is the only one. The student then sees its failure, and a program that
-    /// needs several nodes can still pass.
-    async fn search_failing(
+    /// Chooses a program of another item that may do for this one too: it handles the requests, or
+    /// it is the only one. The student then sees its failure, and it can still pass.
+    async fn search_nearest(
         &mut self,
         search: Search<'_>,
         candidates: &[PathBuf],
     ) -> Result<Option<Choice>, PrepareError> {
-        let relation = PathMatch::Unnamed;
-        let mut attempts = self.probe_all(search, candidates, relation).await?;
-        let minimum = match candidates {
-            [_] => ProbeResult::Started,
-            _ => ProbeResult::Responded,
-        };
-        attempts.retain(|_, outcome| outcome.result >= minimum);
-        self.choose_best(search, &attempts, relation)
+        use PathMatch::{Hinted, Named, Other, Unnamed};
+
+        for relation in [Named, Hinted, Unnamed, Other] {
+            let minimum = match (candidates, relation) {
+                ([_], Unnamed) => ProbeResult::Started,
+                _ => ProbeResult::Responded,
+            };
+            let mut attempts = self.probe_all(search, candidates, relation).await?;
+            attempts.retain(|_, outcome| outcome.result >= minimum);
+
+            let paths = Vec::from_iter(attempts.keys().map(PathBuf::as_path));
+            let challenges = &search.suite.challenges;
+            let nearest = challenges.select_nearest_stage(&search.item.id, &paths);
+            if let Some(choice) = self.choose_best(search.item, &attempts, nearest, relation)? {
+                return Ok(Some(choice));
+            }
+        }
+        Ok(None)
     }
 
     /// Probes those `candidates` that have this `relation` to the item.
@@ -283,15 +294,15 @@ impl<'a> Finder<'a> {
         Ok(attempts)
     }
 
-    /// Chooses among the `attempts` for the item's stage whose probes got furthest. Returns `None`
-    /// if there are none.
+    /// Chooses among those `paths` of `attempts` whose probes got furthest. Returns `None` if there
+    /// are none.
     fn choose_best(
         &self,
-        Search { suite, item, .. }: Search<'_>,
+        item: &Item,
         attempts: &Attempts,
+        mut paths: Vec<&Path>,
         relation: PathMatch,
     ) -> Result<Option<Choice>, PrepareError> {
-        let mut paths = select_stage(suite, item, attempts.keys());
         let Some(best) = paths.iter().map(|path| attempts[*path].result).max() else {
             return Ok(None);
         };
@@ -371,6 +382,7 @@ impl<'a> Finder<'a> {
                     result: ProbeResult::NotBuilt,
                     subcommand: None,
                     summary: error.message,
+                    output: error.output,
                 });
             }
         };

@@ -220,6 +220,22 @@ impl Challenges {
             .collect()
     }
 
+    /// Like [`Self::select_stage`], but resorts to the latest earlier stage that has a program.
+    #[must_use]
+    pub fn select_nearest_stage<'a>(&self, id: &str, paths: &[&'a Path]) -> Vec<&'a Path> {
+        let mut nearest = self.select_stage(id, paths);
+        if let Some(wanted) = self.0.iter().find(|challenge| challenge.id == id) {
+            let mut stages = Vec::from_iter(self.with_workload(&wanted.workload));
+            stages.sort_by_key(|challenge| challenge.stage);
+            while nearest.is_empty()
+                && let Some(latest) = stages.pop()
+            {
+                nearest = self.select_stage(&latest.id, paths);
+            }
+        }
+        nearest
+    }
+
     /// Returns the stages of the workload of `challenge` that a path stands for. A number such as
     /// that of `part2` counts only if the workload `has_several` programs.
     fn stages(&self, challenge: &Challenge, words: &[String], has_several: bool) -> BTreeSet<char> {
