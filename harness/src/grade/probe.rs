@@ -132,7 +132,9 @@ impl Prober {
             result,
             subcommand: None,
             summary: document.headline(),
-            output: node.map(|node| node.stderr_tail.clone()).unwrap_or_default(),
+            output: node
+                .map(|node| node.stderr_tail.clone())
+                .unwrap_or_default(),
         })
     }
 }

@@ -139,7 +139,7 @@ pub(super) fn plausible_files<'a>(
         !launched_paths.contains(&file.path)
     });
 
-    // The JavaScript next to a TypeScript file is its compiled form, which Node.js runs for certain.
+    // JavaScript with the name of a TypeScript file is its compiled form, which Node.js can run.
     let is_compiled_form =
         |file: &&&SourceFile| file.language == Language::JavaScript && !is_typescript(&file.path);
     let compiled_stems = BTreeSet::from_iter(

@@ -333,19 +333,23 @@ impl SourceFile {
 
     /// Returns whether the text mentions a way to read standard input.
     pub(super) fn mentions_stdin(&self) -> bool {
-        static_regex!(r"(?i)stdin|maelstrom|\b(input\(|fileinput|gets\b|ARGF|open\(0|read\w*\(0)")
-            .is_match(&self.text)
+        let input = static_regex!(
+            r"(?i)stdin|maelstrom|\b(input\(|fileinput|cin\b|gets\b|ARGF|open\(0|read\w*\(0)"
+        );
+        input.is_match(&self.text)
     }
 
     /// Returns whether it prints and calls nothing else, like the file that `cargo new` writes.
     pub(super) fn only_prints(&self) -> bool {
-        let call = static_regex!(r"(?-u)(\w+)!?\(");
-        let output = static_regex!(r"(?i-u)^(e?f?print\w*|puts|log)$");
-        let mut callees = Vec::new();
-        for captures in call.captures_iter(&self.text) {
-            callees.extend(captures.get(1).map(|name| name.as_str()));
-        }
-        callees.retain(|name| !["main", "if"].contains(name));
+        let call = static_regex!(r"(?-u)(\w+)!?\(|\b(cout) <<");
+        let definition = static_regex!(
+            r"(?m-u)\bclass (\w+)|^\s*(?:def|fn|func|function|public|static) [\w ]*?(\w+)\("
+        );
+        let output = static_regex!(r"(?i-u)^(e?f?print\w*|cout|puts|log)$");
+
+        let own_names = captured_words(definition, &self.text);
+        let mut callees = captured_words(call, &self.text);
+        callees.retain(|name| !own_names.contains(name) && !["main", "if"].contains(name));
         !callees.is_empty() && callees.iter().all(|name| output.is_match(name))
     }
 
@@ -400,13 +404,19 @@ fn is_skipped(entry: &DirEntry, relative_path: &Path) -> bool {
         .any(is_part_of_maelstrom)
 }
 
-/// Returns the file stems of the paths that the first group of `regex` matches.
+/// Returns the texts that the groups of `regex` match.
+fn captured_words<'a>(regex: &Regex, text: &'a str) -> BTreeSet<&'a str> {
+    let mut words = BTreeSet::new();
+    for captures in regex.captures_iter(text) {
+        words.extend(captures.iter().skip(1).flatten().map(|word| word.as_str()));
+    }
+    words
+}
+
+/// Returns the file stems of the paths that the groups of `regex` match.
 fn captured_stems<'a>(regex: &Regex, text: &'a str) -> BTreeSet<&'a str> {
-    regex
-        .captures_iter(text)
-        .filter_map(|captures| captures.get(1))
-        .filter_map(|path| Path::new(path.as_str()).file_stem()?.to_str())
-        .collect()
+    let paths = captured_words(regex, text).into_iter().map(Path::new);
+    paths.filter_map(|path| path.file_stem()?.to_str()).collect()
 }
 
 /// Returns whether `path` is one of the top entries of a copy of Maelstrom. Students also put their

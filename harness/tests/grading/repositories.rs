@@ -92,8 +92,11 @@ fn each_challenge_runs_its_own_program() {
     write_repository(&env, "class/ada", &files);
 
     let items = "--item 3a --item 3b";
-    let expected = "1-echo/main.py, 3a-broadcast/main.py, not-attempted";
-    for flags in ["", "--program '{item}-*/main.py'"] {
+    for (flags, last) in [
+        ("", "3a-broadcast/main.py broadcast: lost-element"),
+        ("--program '{item}-*/main.py'", "not-attempted"),
+    ] {
+        let expected = format!("1-echo/main.py, 3a-broadcast/main.py, {last}");
         assert_eq!(grade_class(&env, &format!("{items} {flags}")), [expected]);
     }
     assert_eq!(
@@ -479,7 +482,7 @@ add_executable(b src/echo.c)";
         "src/echo.c",
         "src/echo.c",
         "src/echo.c machine-or-program",
-        "src/echo.c build-failed",
+        "src/echo.c machine-or-program",
     ];
     assert_eq!(grade_class(&env, ""), expected);
 

@@ -252,9 +252,10 @@ impl<'a> Finder<'a> {
         search: Search<'_>,
         candidates: &[PathBuf],
     ) -> Result<Option<Choice>, PrepareError> {
-        use PathMatch::{Hinted, Named, Other, Unnamed};
+        use PathMatch::{Hinted, Named, Unnamed};
 
-        for relation in [Named, Hinted, Unnamed, Other] {
+        // One that is named after another workload has had its chance in the probe.
+        for relation in [Named, Hinted, Unnamed] {
             let minimum = match (candidates, relation) {
                 ([_], Unnamed) => ProbeResult::Started,
                 _ => ProbeResult::Responded,

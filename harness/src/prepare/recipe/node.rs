@@ -14,7 +14,7 @@ use crate::prepare::project::static_regex;
 use crate::program::Program;
 
 const PNPM_SCRIPT: &str = include_str!("scripts/pnpm.sh");
-const NPM_SCRIPT: &str = "npm install --no-audit --no-fund --loglevel=error";
+const NPM_SCRIPT: &str = include_str!("scripts/npm.sh");
 const NODE_DIR_MODULE: &str = include_str!("scripts/node_dir.mjs");
 /// Gives a script the commands of the packages, as npm does.
 const PACKAGE_PATH: &str = "PATH=$PWD/node_modules/.bin:$PATH";
@@ -36,10 +36,10 @@ pub(super) fn recipe(target: Target<'_>) -> Recipe {
 
     let mut scripts = Vec::new();
     if !project.is_file(&entry.path) && package["scripts"]["build"].is_string() {
-        scripts.push("npm run --silent build".to_owned());
+        scripts.push("npm run -s build".to_owned());
     }
     if start.is_some() && package["scripts"]["prestart"].is_string() {
-        scripts.push("npm run --silent prestart".to_owned());
+        scripts.push("npm run -s prestart".to_owned());
     }
     scripts.extend(preparation.map(|commands| format!("{PACKAGE_PATH}\n{commands}")));
 
@@ -103,7 +103,7 @@ fn start_program(target: Target<'_>, dir: &Path, command: &str) -> Program {
     let args = ["-c", &script, "start.js", &target.absolute(dir)].map(str::to_owned);
     Program {
         guess: Some(format!(
-            "`scripts.start` runs without a network, and cannot write to the project. {BUILD_REMEDY}"
+            "`scripts.start` has no network, and cannot write to the project. {BUILD_REMEDY}"
         )),
         ..Program::with_derived_args("/bin/sh", args.into())
     }

@@ -25,21 +25,20 @@ const LINK_SCRIPT: &str = include_str!("../scripts/python_link.sh");
 /// A lock file, and the tool that reads it.
 struct Lock {
     file: &'static str,
-    /// The command that prints its versions as a `requirements.txt`.
-    export: &'static str,
-    /// The packages that provide the command.
+    tool: &'static str,
+    /// The packages with which the tool can export the versions.
     installation: &'static str,
 }
 
 const LOCKS: [Lock; 2] = [
     Lock {
         file: "uv.lock",
-        export: "uv export -q --frozen --offline --no-cache --no-emit-workspace --no-hashes --no-dev",
+        tool: "uv",
         installation: "uv",
     },
     Lock {
         file: "poetry.lock",
-        export: "poetry export --without-hashes --without-urls",
+        tool: "poetry",
         installation: "poetry and poetry-plugin-export",
     },
 ];
@@ -111,15 +110,13 @@ impl Installation<'_> {
         let has_file = |lock: &&Lock| project.find_manifest(&entry.path, lock.file).is_some();
         let lock = LOCKS.iter().find(has_file)?;
 
-        let words = Vec::from_iter(lock.export.split(' '));
-        let args = Vec::from_iter(words.iter().copied().map(str::to_owned));
         Some(Step {
-            tools: vec![words[0]],
+            tools: vec![lock.tool],
             remedy: format!(
                 "The versions may therefore differ from those in {}. To use those, install {}",
                 lock.file, lock.installation
             ),
-            ..self.step(EXPORT_SCRIPT, args, "exported")
+            ..self.step(EXPORT_SCRIPT, vec![lock.tool.to_owned()], "exported")
         })
     }
 
