@@ -289,6 +289,25 @@ fn deny_x32_prefix() -> [sock_filter; 3] {
     [load_number, skip_unless_x32, deny]
 }
 
+/// Returns a filter that notifies its listener of `syscalls`, and allows all others.
+pub(crate) fn notify_filter(syscalls: impl Iterator<Item = Sysno>) -> Vec<libc::sock_filter> {
+    let instruction = |code: u32, jf, k| libc::sock_filter {
+        code: code as u16,
+        jt: 0,
+        jf,
+        k,
+    };
+
+    let mut filter = vec![instruction(libc::BPF_LD | libc::BPF_ABS, 0, 0)];
+    for syscall in syscalls {
+        let number = syscall.id().cast_unsigned();
+        filter.push(instruction(libc::BPF_JMP | libc::BPF_JEQ, 1, number));
+        filter.push(instruction(libc::BPF_RET, 0, libc::SECCOMP_RET_USER_NOTIF));
+    }
+    filter.push(instruction(libc::BPF_RET, 0, libc::SECCOMP_RET_ALLOW));
+    filter
+}
+
 /// Installs a seccomp filter on the calling thread.
 pub(crate) fn apply(filter: &[sock_filter]) -> io::Result<()> {
     seccompiler::apply_filter(filter).map_err(|_| io::Error::last_os_error())

@@ -10,6 +10,7 @@
 //! - `filter`: seccomp filters. `limits`: resource limits and capabilities.
 //! - `user`: a user namespace for servers that refuse root.
 //! - `account`: another user for a program, in place of namespaces.
+//! - `open_log`: records the files that a build opens.
 //! - `sys`: async-signal-safe system call wrappers.
 //! - `linux`: combines the layers. `unsupported`: a stub for other platforms.
 #![expect(
@@ -32,6 +33,7 @@ cfg_select! {
         mod linux;
         mod mounts;
         mod namespaces;
+        mod open_log;
         mod ruleset;
         mod sys;
         mod user;
@@ -40,6 +42,8 @@ cfg_select! {
         pub use account::{Impersonation, freeze_files, kill_processes, transfer_files};
         pub use linux::{IS_SUPPORTED, Sandbox};
         use linux::{path_to_cstring, write_kernel_file};
+        pub use limits::find_low_limit;
+        pub use open_log::OpenLog;
         pub use namespaces::{ForkResult, InitProcess};
     }
     _ => {
@@ -50,7 +54,8 @@ cfg_select! {
         mod view;
 
         pub use unsupported::{
-            IS_SUPPORTED, Impersonation, Sandbox, freeze_files, kill_processes, transfer_files,
+            IS_SUPPORTED, Impersonation, OpenLog, Sandbox, find_low_limit, freeze_files,
+            kill_processes, transfer_files,
         };
     }
 }
@@ -93,6 +98,17 @@ pub struct Policy {
     pub max_memory_bytes: u64,
     /// Limit on the length of each file, in bytes (`RLIMIT_FSIZE`). 1 GiB is always allowed.
     pub max_file_bytes: u64,
+}
+
+/// A limit of this process that is lower than the one that its programs are promised.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LowLimit {
+    /// The flag of `ulimit` that sets it.
+    pub flag: char,
+    /// Its value, in the unit of that flag.
+    pub actual: u64,
+    /// The promised value, in the same unit.
+    pub expected: u64,
 }
 
 /// A user and its only group.

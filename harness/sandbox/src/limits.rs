@@ -4,7 +4,7 @@ use std::io;
 
 use crate::namespaces::with_dumpable;
 use crate::sys::CapabilitySets;
-use crate::{HostIds, Layers, Policy, sys};
+use crate::{HostIds, Layers, LowLimit, Policy, sys};
 
 /// Maximum number of processes and threads of a program.
 pub(crate) const MAX_PROCESSES: u64 = 4096;
@@ -13,6 +13,11 @@ const MAX_OPEN_FILES: u64 = 4096;
 const MAX_PENDING_SIGNALS: u64 = 2048;
 /// The length that a file may always have. A sparse file takes less space.
 const MIN_FILE_LIMIT_BYTES: u64 = 1 << 30;
+
+/// The usual size of a main thread's stack.
+const STACK_BYTES: u64 = 8 << 20;
+/// The CPU time that a build may use by default.
+const CPU_SECONDS: u64 = 600;
 
 /// The only capability that the sandbox retains, so that root can run other users' programs. Mounts
 /// and Landlock still restrict access.
@@ -64,6 +69,34 @@ impl ResourceLimits {
         }
         Ok(())
     }
+}
+
+/// Returns an inherited limit that denies programs what their sandbox allows, given the limits of
+/// [`Policy`] on memory and files. The quotas of processes and signals are left out, because they
+/// depend on the size of the machine, and a refusal shows when they are reached.
+#[must_use]
+pub fn find_low_limit(max_memory_bytes: u64, max_file_bytes: u64) -> Option<LowLimit> {
+    const KIB: u64 = 1 << 10;
+
+    let file_bytes = max_file_bytes.max(MIN_FILE_LIMIT_BYTES);
+    let promises = [
+        (libc::RLIMIT_AS, 'v', max_memory_bytes, KIB),
+        (libc::RLIMIT_DATA, 'd', max_memory_bytes, KIB),
+        (libc::RLIMIT_FSIZE, 'f', file_bytes, KIB),
+        (libc::RLIMIT_STACK, 's', STACK_BYTES, KIB),
+        (libc::RLIMIT_NOFILE, 'n', MAX_OPEN_FILES, 1),
+        (libc::RLIMIT_CPU, 't', CPU_SECONDS, 1),
+    ];
+    promises
+        .into_iter()
+        .find_map(|(resource, flag, expected, unit)| {
+            let [soft, _] = sys::getrlimit(resource.into()).ok()?;
+            (soft < expected).then_some(LowLimit {
+                flag,
+                actual: soft / unit,
+                expected: expected / unit,
+            })
+        })
 }
 
 /// Makes this process the OOM killer's preferred victim.

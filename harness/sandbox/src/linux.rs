@@ -326,7 +326,7 @@ impl Layers {
     }
 }
 
-fn kernel_version() -> Vec<u32> {
+pub(crate) fn kernel_version() -> Vec<u32> {
     let path = Path::new("/proc/sys/kernel/osrelease");
     let release = lookup::ok(path, std::fs::read_to_string(path)).unwrap_or_default();
     release

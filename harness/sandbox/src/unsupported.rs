@@ -1,10 +1,11 @@
 //! Stub for unsupported platforms. Programs run unconfined, and the verdict records that.
 
+use std::collections::BTreeSet;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::{Layers, Policy, View};
+use crate::{Layers, LowLimit, Policy, View};
 
 /// Whether this platform supports sandboxing. [`Layers::probe`] detects the available layers.
 pub const IS_SUPPORTED: bool = false;
@@ -45,6 +46,40 @@ impl Layers {
     #[must_use]
     pub fn probe() -> Self {
         Self::default()
+    }
+}
+
+/// Returns `None`, because this platform promises no limits.
+#[must_use]
+pub fn find_low_limit(_max_memory_bytes: u64, _max_file_bytes: u64) -> Option<LowLimit> {
+    None
+}
+
+/// Never exists, because this platform cannot see which files a command opens.
+#[derive(Debug)]
+pub enum OpenLog {}
+
+impl OpenLog {
+    /// Returns `None`.
+    ///
+    /// # Errors
+    /// Never fails on this platform.
+    pub fn start(_host_user: Option<u32>) -> io::Result<Option<Self>> {
+        Ok(None)
+    }
+
+    /// Stands for the function on Linux.
+    ///
+    /// # Errors
+    /// Cannot be called on this platform.
+    pub fn attach(&self, _command: &mut Command) -> io::Result<()> {
+        match *self {}
+    }
+
+    /// Stands for the function on Linux.
+    #[must_use]
+    pub fn finish(self) -> BTreeSet<PathBuf> {
+        match self {}
     }
 }
 

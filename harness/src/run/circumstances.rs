@@ -179,6 +179,14 @@ impl EndedRun<'_> {
 
     /// Returns a way in which the programs may not have run as their authors meant.
     fn find_doubt(&self) -> Option<String> {
+        // Other programs run under the limits that their own user has chosen.
+        let settings = self.spec.settings;
+        if settings.trust().is_graded()
+            && let Some(limit) = stop_reason::describe_low_limit(settings)
+        {
+            return Some(limit);
+        }
+
         let programs = &self.spec.programs;
         if let Some(omission) = programs
             .iter()

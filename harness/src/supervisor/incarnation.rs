@@ -307,6 +307,9 @@ fn build_command(shared: &SharedState, node: usize) -> io::Result<Command> {
         .stdout(Stdio::piped())
         .stderr(Stdio::piped());
     configure_pre_exec(command.as_std_mut());
+    if let Some(log) = &*lock(&shared.open_log) {
+        log.attach(command.as_std_mut())?;
+    }
     if let Some(sandbox) = shared.sandboxes[node].create(&home)? {
         sandbox.wrap_command(command.as_std_mut());
     }

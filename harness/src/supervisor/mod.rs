@@ -34,6 +34,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use sandbox::OpenLog;
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::task::JoinHandle;
 
@@ -75,6 +76,8 @@ struct SharedState {
     tables: ProcessTableCache,
     /// Held while a process is spawned.
     spawn_lock: tokio::sync::Mutex<()>,
+    /// The log of the files that the only process opens, if it is a build.
+    open_log: Mutex<Option<OpenLog>>,
 }
 
 struct NodeFiles {
@@ -144,8 +147,14 @@ impl Supervisor {
                 nodes,
                 tables: ProcessTableCache::default(),
                 spawn_lock: tokio::sync::Mutex::new(()),
+                open_log: Mutex::default(),
             }),
         })
+    }
+
+    /// Sets the log for a process that has not started yet, and returns the previous log.
+    pub(crate) fn replace_open_log(&self, log: Option<OpenLog>) -> Option<OpenLog> {
+        std::mem::replace(&mut lock(&self.shared.open_log), log)
     }
 
     /// Starts a process for `node`. The result is reported by a `Started` or `StartFailed` event.

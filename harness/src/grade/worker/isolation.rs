@@ -1,5 +1,7 @@
 //! Separates submissions from the course and from each other, where their sandbox does not.
 
+use std::path::Path;
+
 use workloads::suite::ItemKind;
 
 use super::GradeTask;
@@ -26,10 +28,12 @@ pub(super) fn isolate_submissions<S, P>(
         refuse_host_network(&settings)?;
     }
 
+    let mut course_paths = settings.sources.read_files();
+    let class_dir = first.access.uploads.first().and_then(|file| file.parent());
+    course_paths.extend(class_dir.map(Path::to_owned));
     // A plan is JSON.
-    let suite_files = settings.sources.read_files();
-    let suite_files = suite_files.iter().flat_map(std::path::absolute);
-    executor.settings.course_paths = suite_files.filter(|path| path.to_str().is_some()).collect();
+    let absolute = course_paths.iter().flat_map(std::path::absolute);
+    executor.settings.course_paths = absolute.filter(|path| path.to_str().is_some()).collect();
 
     let mut obstacle = None;
     if Isolation::of(settings.layers.unwrap_or_default()) == Isolation::OwnUserWithLandlock {

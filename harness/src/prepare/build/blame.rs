@@ -13,6 +13,7 @@ use super::plan::Step;
 use crate::os::tool;
 use crate::prepare::project::{is_dependency, static_regex};
 use crate::prepare::upload::{MAX_ENTRIES, walk};
+use crate::program::diagnose::stop_reason::describe_low_limit;
 use crate::program::{Settings, find_in_path};
 
 /// Maximum length of a quoted error. It leaves room for the advice.
@@ -66,6 +67,12 @@ pub(super) fn find_cause(
     };
     if let Some(excuse) = find_excuse(error, output) {
         return Finding::Undecided(format!("{}. {}", excuse.trim_end_matches('.'), step.remedy));
+    }
+
+    if settings.trust().is_graded()
+        && let Some(limit) = describe_low_limit(settings)
+    {
+        return Finding::Undecided(format!("the build failed, and {limit}"));
     }
 
     let sources = list_sources(root);

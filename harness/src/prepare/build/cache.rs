@@ -15,6 +15,7 @@ use sandbox::lookup;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::read_files;
 use crate::os::dir_entries;
 use crate::program::Settings;
 use crate::program::cache::{
@@ -38,12 +39,29 @@ pub(crate) struct CacheEntry {
 
 impl CacheEntry {
     /// Locks the entry for a fingerprint. Blocks while another process holds it.
+    ///
+    /// If its build has read an installed file that has changed since, another entry takes its
+    /// place. A campaign may still be running the earlier one.
     pub(crate) fn lock(fingerprint: &str, settings: &Settings) -> io::Result<Self> {
-        let name = entry_name(&fingerprint);
+        let mut name = entry_name(&fingerprint);
+        loop {
+            let entry = Self::lock_named(&name, settings)?;
+            if !lookup::exists(entry.dir.join(SUMMARY_FILE)) {
+                return Ok(entry);
+            }
+            let changes = read_files::find_changes(&entry.dir);
+            if changes.is_empty() {
+                return Ok(entry);
+            }
+            name = entry_name(&(name, changes));
+        }
+    }
+
+    fn lock_named(name: &str, settings: &Settings) -> io::Result<Self> {
         let dir = match (&settings.worker, settings.host_user()) {
             (Some(worker), _) => worker.cache_dir.join(name),
             (None, Some(user)) => user.cache_dir().join(name),
-            (None, None) => find_entry(&user_cache(PROGRAMS_CACHE)?, &name),
+            (None, None) => find_entry(&user_cache(PROGRAMS_CACHE)?, name),
         };
         keep_until_exit(&dir)?;
         let lock = File::create(dir.with_added_extension(BUILD_LOCK_EXTENSION))?;

@@ -7,7 +7,7 @@
 //! - `download`: provides the dependencies of a build that has no network.
 //! - `error`, `excuse`: the failure of a command, and whether the machine may have caused it.
 //! - `blame`: the evidence that the submission has caused it.
-//! - `cache`: keeps the results between commands.
+//! - `cache`, `read_files`: keep the results until an input or an installed file changes.
 
 mod blame;
 mod cache;
@@ -16,11 +16,13 @@ mod download;
 mod error;
 mod excuse;
 mod plan;
+mod read_files;
 mod real_time;
 #[cfg(test)]
 mod tests;
 mod virtual_time;
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use results::run_dir::remove_tree;
@@ -83,7 +85,9 @@ impl Builder {
         let refused_address = build.refused_address;
 
         let java_caches = command.redirect_java_caches();
-        let result = real_time::run(&command).await;
+        let mut opened = BTreeSet::new();
+        let result = real_time::run(&command, Some(&mut opened)).await;
+        read_files::record(&self.work_dir, opened, command.settings)?;
         // Files that cannot be deleted only waste space.
         let _ = remove_tree(&java_caches);
         file_modes::freeze(&self.work_dir, command.settings)?;

@@ -1,7 +1,10 @@
 //! Runs a command to completion in real time.
 
+use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::time::Duration;
 
+use sandbox::OpenLog;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 use workloads::event::ExitStatus;
@@ -22,7 +25,12 @@ const NODE: usize = 0;
 ///
 /// A command that hangs is stopped once it has been almost idle for a period as long as its CPU
 /// time limit, and at the latest after [`wall_limit_of_command`].
-pub(super) async fn run(command: &BuildCommand<'_>) -> Result<(), CommandError> {
+///
+/// Adds the paths that it has tried to open to `opened`, if that is given and there is a sandbox.
+pub(super) async fn run(
+    command: &BuildCommand<'_>,
+    opened: Option<&mut BTreeSet<PathBuf>>,
+) -> Result<(), CommandError> {
     let wall_limit = wall_limit_of_command(command.cpu_limit);
     let _step = deadline::nested_step(wall_limit);
 
@@ -41,6 +49,9 @@ pub(super) async fn run(command: &BuildCommand<'_>) -> Result<(), CommandError> 
         sender,
         command.settings,
     )?;
+    if opened.is_some() && command.settings.layers.is_some_and(|layers| layers.seccomp) {
+        supervisor.replace_open_log(OpenLog::start(host_user::id(command.settings))?);
+    }
     supervisor.start(NODE);
 
     let execution = timeout(wall_limit, wait_for_end(&mut events, &mut stdout));
@@ -50,6 +61,9 @@ pub(super) async fn run(command: &BuildCommand<'_>) -> Result<(), CommandError> 
     };
     supervisor.shutdown().await;
     kill_strays(command.settings);
+    if let Some((opened, log)) = opened.zip(supervisor.replace_open_log(None)) {
+        opened.extend(log.finish());
+    }
     host_user::clean_up(command.settings)?;
 
     let output = [stdout.tail(), supervisor.stderr_tail(NODE)].concat();

@@ -31,7 +31,7 @@ async fn unprivileged_command_is_not_root_and_owns_its_directory() {
         cpu_limit: Duration::from_secs(60),
     };
 
-    let result = real_time::run(&command).await;
+    let result = real_time::run(&command, None).await;
 
     assert_eq!(result.err().map(|error| error.output), None);
     let owner = dir.path().join("data/file").metadata().unwrap().uid();

@@ -41,6 +41,8 @@ pub(super) async fn run(
     world.set_compute_allowance(COMPUTE_ALLOWANCE);
 
     run_in_world(command, &mut world).await?;
+    let opened = world.opened_files().iter().cloned().collect();
+    super::read_files::record(work_dir, opened, command.settings)?;
 
     let mut sources = Vec::new();
     for diagnostic in world.diagnostics().iter() {

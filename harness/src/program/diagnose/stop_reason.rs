@@ -5,9 +5,12 @@ use std::path::Path;
 use nix::libc::{SIGHUP, SIGINT, SIGKILL, SIGTERM};
 use results::document::StopReason;
 use results::quote::escape_and_truncate_end;
+use sandbox::LowLimit;
 use workloads::event::{ExitStatus, StartError};
 
 use super::Lack;
+use crate::program::Settings;
+use crate::program::sandbox_policy::{disk_limit_bytes, memory_limit_bytes};
 
 /// A file system with less free space than this counts as full.
 const MIN_FREE_BYTES: u128 = 64 << 10;
@@ -58,6 +61,22 @@ pub(crate) fn from_missing_library(status: ExitStatus, stderr: &[String]) -> Opt
         "a library is missing: {error}. Install it, or list it in the project's dependencies. For \
          Python, use requirements.txt or pyproject.toml, because setup.py is not read"
     )))
+}
+
+/// Describes a limit that programs inherit from Splitbrain, if it is below the documented one.
+pub(crate) fn describe_low_limit(settings: &Settings) -> Option<String> {
+    let LowLimit {
+        flag,
+        actual,
+        expected,
+    } = sandbox::find_low_limit(memory_limit_bytes(settings), disk_limit_bytes(settings))?;
+    let alternative = match flag {
+        'v' | 'd' => format!(", or pass --memory-limit {}", actual >> 10),
+        _ => String::new(),
+    };
+    Some(format!(
+        "`ulimit -{flag}` is {actual}, but programs may need {expected}. Raise it{alternative}"
+    ))
 }
 
 /// Returns the line in which a process that has failed reports `lack`.

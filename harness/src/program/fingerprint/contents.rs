@@ -47,6 +47,10 @@ impl FileVersion {
         ];
         Self(blake3::hash(fields.as_flattened()).into())
     }
+
+    pub(crate) fn to_hex(self) -> String {
+        Hash::from(self.0).to_hex()[..FINGERPRINT_DIGITS].to_owned()
+    }
 }
 
 /// A bound on the time for hashing. A submission can create huge sparse files at no cost.

@@ -44,7 +44,15 @@ pub(crate) fn announce(world: &World, settings: &Settings) {
     listener(paths.into_iter().filter_map(to_text).collect());
 }
 
-/// Passes the `paths` from a worker of this process on to its parent, if it is a worker too.
+/// Returns the installed files among the paths that a build has tried to open. Its listings of
+/// directories are left out, because tools search many for files that they then do not read.
+pub(crate) fn select(opened: impl Iterator<Item = PathBuf>, settings: &Settings) -> Vec<String> {
+    let mut paths = BTreeSet::from_iter(opened.map(bytecode_source));
+    paths.retain(|path| is_installed_software(path, settings) && !path.is_dir());
+    paths.into_iter().filter_map(to_text).collect()
+}
+
+/// Passes `paths` on to the parent of this process, if it is a worker.
 pub(crate) fn forward(paths: Vec<String>) {
     if let Some(listener) = LISTENER.get() {
         listener(paths);

@@ -11,6 +11,7 @@ use sandbox::{Access, TMP_DIRS, View, lookup};
 use workloads::language::Language;
 
 use super::Trust;
+use super::course::Course;
 use super::env_vars::{python_user_base, runtime_dirs};
 use super::work_root::{shared_work_root, work_root};
 use super::{grading, python};
@@ -20,7 +21,7 @@ use crate::program::files::private_paths;
 use crate::program::{Grant, Program, Settings, find_in_path, shebang_interpreters};
 
 /// Directories next to `bin` or `shims` that identify a runtime installation.
-const INSTALLATION_MARKERS: [&str; 4] = ["installs", "lib", "libexec", "versions"];
+const INSTALLATION_MARKERS: [&str; 5] = ["installs", "lib", "libexec", "share", "versions"];
 
 /// Returns the paths that every program can read.
 pub(super) fn base_view(settings: &Settings) -> &View {
@@ -38,11 +39,14 @@ pub(crate) fn is_installed_software(path: &Path, settings: &Settings) -> bool {
 
 fn build_base_view(settings: &Settings) -> View {
     let mut view = View::with_system_defaults();
+    let course = Course::of(settings);
+    let is_exposed = |dir: &Path| !is_shared(dir) && !course.is_hidden_in(dir);
+
     let path = env_var("PATH", settings).unwrap_or_default();
-    for dir in env::split_paths(&path).filter(|dir| dir.is_absolute() && !is_shared(dir)) {
+    for dir in env::split_paths(&path).filter(|dir| dir.is_absolute() && is_exposed(dir)) {
         if let Some(root) = installation_root(&dir) {
-            view.set_access(Access::Read, [root]);
-            add_python_parts(&mut view, root, settings);
+            view.set_access(Access::Read, is_exposed(root).then_some(root));
+            add_python_parts(&mut view, root, &course);
         }
         view.set_access(Access::Read, [dir]);
     }
@@ -51,15 +55,15 @@ fn build_base_view(settings: &Settings) -> View {
     let tools = Language::all().flat_map(|language| language.facts().tools);
     for name in tools.chain(&["python", "splitbrain"]) {
         if let Some(runtime) = find_in_path(Path::new(name), Path::new("/"), settings) {
-            add_interpreter(&mut view, &runtime);
+            add_interpreter(&mut view, &runtime, &course);
         }
     }
     view.set_access(
         Access::Read,
-        runtime_dirs(settings).filter(|dir| !is_shared(dir)),
+        runtime_dirs(settings).filter(|dir| is_exposed(dir)),
     );
     if let Some(base) = python_user_base(settings) {
-        add_python_parts(&mut view, &base, settings);
+        add_python_parts(&mut view, &base, &course);
     }
     // A virtual environment links to its interpreter, but the links of a project grant nothing.
     let uv_interpreters = env::home_dir().map(|home| home.join(".local/share/uv/python"));
@@ -70,24 +74,17 @@ fn build_base_view(settings: &Settings) -> View {
 
 /// Exposes what the user's Python at `prefix` loads from elsewhere. An editable install of the
 /// course itself stays hidden, because it would include the solution.
-fn add_python_parts(view: &mut View, prefix: &Path, settings: &Settings) {
+fn add_python_parts(view: &mut View, prefix: &Path, course: &Course) {
     for interpreter in python::base_interpreters(prefix) {
-        add_interpreter(view, &interpreter);
+        add_interpreter(view, &interpreter, course);
     }
 
-    let mut course_paths = settings.sources.read_files();
-    // A replay loads no suite, but its plan names the course.
-    course_paths.extend_from_slice(&settings.course_paths);
-    course_paths.push(".".into());
     for path in python::editable_paths(prefix) {
         let mut project = real_path(&path);
         if project.ends_with("src") {
             project.pop();
         }
-        let holds_course = course_paths
-            .iter()
-            .any(|own| real_path(own).starts_with(&project));
-        if !holds_course && !is_shared(&path) {
+        if !course.is_in(&project) && !is_shared(&path) {
             view.set_access(Access::Read, [&path]);
             view.set_access(Access::Hidden, private_paths(&path));
         }
@@ -142,7 +139,7 @@ fn add_linked_tools(view: &mut View, settings: &Settings) {
             let tool = real_path(&entry.path());
             if let Some(root) = tool.parent().and_then(installation_root) {
                 view.set_access(Access::Read, [root]);
-                add_python_parts(view, root, settings);
+                add_python_parts(view, root, &Course::of(settings));
             }
             if lookup::is_file(&tool) {
                 view.set_access(Access::Read, [entry.path()]);
@@ -182,7 +179,7 @@ pub(super) fn add_program(view: &mut View, program: &Program, settings: &Setting
             add_folder(view, root, settings);
         } else if is_teachers_file(grant, settings) {
             view.set_access(Access::Read, [path]);
-            add_interpreter(view, path);
+            add_interpreter(view, path, &Course::of(settings));
         } else {
             add_named_path(view, path, settings);
         }
@@ -207,7 +204,9 @@ fn is_teachers_file(grant: &Grant, settings: &Settings) -> bool {
     let Grant::Named(path) = grant else {
         return false;
     };
-    settings.trust().is_graded() && lookup::is_file(path) && !is_in_search_path(path, settings)
+    let is_tool = is_in_search_path(path, settings)
+        && !Course::of(settings).is_hidden_in(path.parent().unwrap_or(path));
+    settings.trust().is_graded() && lookup::is_file(path) && !is_tool
 }
 
 /// Exposes a path that the user named, with the files next to it.
@@ -218,20 +217,20 @@ fn add_named_path(view: &mut View, path: &Path, settings: &Settings) {
     {
         add_folder(view, &real, settings);
     }
-    add_interpreter(view, path);
+    add_interpreter(view, path, &Course::of(settings));
 
     // Without its environment, a script would silently import the packages of the system.
     if !settings.trust().is_graded()
         && let Some(root) = path.parent().and_then(installation_root)
     {
         add_folder(view, root, settings);
-        add_python_parts(view, root, settings);
+        add_python_parts(view, root, &Course::of(settings));
     }
 
     // A tool from pipx needs its own virtual environment. Any other `#!` line may be a student's.
     if is_in_search_path(path, settings) {
         for interpreter in shebang_interpreters(path, settings) {
-            add_interpreter(view, &interpreter);
+            add_interpreter(view, &interpreter, &Course::of(settings));
         }
     }
 }
@@ -289,7 +288,7 @@ pub(super) fn add_node_packages(view: &mut View, folder: &Path, settings: &Setti
 
 /// Exposes the installation that an interpreter resolves to, and its virtual environment if it has
 /// one. Nothing is exposed unless it looks like a known runtime.
-fn add_interpreter(view: &mut View, interpreter: &Path) {
+fn add_interpreter(view: &mut View, interpreter: &Path, course: &Course) {
     let Some(real) = lookup::canonicalize(interpreter) else {
         return;
     };
@@ -301,7 +300,11 @@ fn add_interpreter(view: &mut View, interpreter: &Path) {
     let Some(prefix) = real.parent().and_then(installation_root) else {
         return;
     };
-    view.set_access(Access::Read, [prefix, interpreter]);
+    view.set_access(
+        Access::Read,
+        (!course.is_hidden_in(prefix)).then_some(prefix),
+    );
+    view.set_access(Access::Read, [interpreter]);
 
     // The interpreter of a virtual environment is `DIR/bin/python`.
     if let Some(dir) = interpreter.ancestors().nth(2)

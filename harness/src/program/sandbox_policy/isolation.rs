@@ -3,6 +3,7 @@
 //! A submission needs namespaces, or a user of its own and Landlock. Anything less needs the
 //! teacher's consent.
 
+use std::sync::Arc;
 use std::{fmt, fs, io};
 
 use results::Exit;
@@ -108,6 +109,7 @@ impl Settings {
         let mut settings = self.clone();
         settings.trust = trust;
         settings.host_user = None;
+        settings.base_view = Arc::default();
         if trust != Trust::Submission {
             return Ok(settings);
         }

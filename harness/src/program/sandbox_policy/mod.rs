@@ -4,6 +4,7 @@
 //! See `docs/reference/sandbox.md` for the rules.
 
 mod aliases;
+mod course;
 mod disk;
 mod env_vars;
 mod factory;

@@ -36,7 +36,7 @@ pub struct Settings {
     pub(crate) layers: Option<Layers>,
     /// Directories that programs must not see, such as the output directory.
     pub(crate) hidden: Vec<PathBuf>,
-    /// The files of the suite that grades a submission, for its plans.
+    /// The files of the suite that grades a submission, and the directory of its class.
     pub(crate) course_paths: Vec<PathBuf>,
     /// Whether a submission with a user of its own can do without overriding the modes of files.
     pub(crate) obeys_modes: bool,
@@ -57,7 +57,7 @@ pub struct Settings {
     /// Whether to report builds of tests on stderr. Always false in a worker.
     #[serde(skip)]
     pub(crate) announces_builds: bool,
-    /// A cache of the paths that every program can read, which depend on `variables`.
+    /// A cache of the paths that every program can read, which depend on `variables` and `trust`.
     #[serde(skip)]
     pub(super) base_view: Arc<OnceLock<View>>,
 }

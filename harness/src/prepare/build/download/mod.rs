@@ -228,7 +228,7 @@ impl<'a> PendingBuild<'a> {
             cpu_limit: self.cpu_limit,
         };
 
-        if let Err(error) = real_time::run(&command).await {
+        if let Err(error) = real_time::run(&command, None).await {
             write_json(&failure_file, &error.output).map_err(io::Error::other)?;
             self.download_error.get_or_insert(error);
         }

@@ -32,6 +32,12 @@ macro_rules! syscall {
     };
 }
 
+// The module needs the macro.
+mod notify;
+pub(crate) use notify::{
+    continue_call, install_listener, receive_notification, wake_synchronously,
+};
+
 fn check_errno(result: c_long) -> io::Result<c_int> {
     match result {
         -1 => Err(io::Error::last_os_error()),
@@ -422,8 +428,16 @@ pub(crate) fn set_ids(real: u32, effective: u32) -> io::Result<()> {
     unsafe {
         syscall!(SYS_setresgid, real, effective, effective)?;
         syscall!(SYS_setresuid, real, effective, effective)?;
-        syscall!(SYS_setfsgid, real)?;
-        syscall!(SYS_setfsuid, real).map(drop)
+    }
+    set_file_ids(real)
+}
+
+/// Sets the file system IDs of this thread alone. They do not let that user signal it.
+pub(crate) fn set_file_ids(id: u32) -> io::Result<()> {
+    // SAFETY: these calls take no pointers.
+    unsafe {
+        syscall!(SYS_setfsgid, id)?;
+        syscall!(SYS_setfsuid, id).map(drop)
     }
 }
 
