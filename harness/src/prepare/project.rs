@@ -416,7 +416,9 @@ fn captured_words<'a>(regex: &Regex, text: &'a str) -> BTreeSet<&'a str> {
 /// Returns the file stems of the paths that the groups of `regex` match.
 fn captured_stems<'a>(regex: &Regex, text: &'a str) -> BTreeSet<&'a str> {
     let paths = captured_words(regex, text).into_iter().map(Path::new);
-    paths.filter_map(|path| path.file_stem()?.to_str()).collect()
+    paths
+        .filter_map(|path| path.file_stem()?.to_str())
+        .collect()
 }
 
 /// Returns whether `path` is one of the top entries of a copy of Maelstrom. Students also put their

@@ -15,7 +15,7 @@ use super::host::Host;
 use super::refusals::may_explain_tests;
 use crate::driver::{NodeReport, RunSpec};
 use crate::prepare::scenario::Machine;
-use crate::program::diagnose::{Lack, stop_reason};
+use crate::program::diagnose::{Lack, stop_reason, summarize_exit};
 
 const FUTURE_CERTIFICATE: &str = "a certificate is not yet valid at the simulated date. Set \
     date = \"today\" in [options], or pass --option date=today";
@@ -187,21 +187,22 @@ impl EndedRun<'_> {
             return Some(limit);
         }
 
-        let programs = &self.spec.programs;
-        if let Some(omission) = programs
-            .iter()
-            .find_map(|program| program.omission.as_ref())
-        {
-            return Some(omission.clone());
+        let ids = &self.spec.plan.layout.ids;
+        let mut omission = None;
+        for ((id, node), program) in ids.iter().zip(self.nodes).zip(&self.spec.programs) {
+            let guess = program.guess.as_ref().filter(|_| !self.has_begun);
+            if let Some(doubt) = program.omission.as_ref().or(guess)
+                && let Some(status) = node.exit
+            {
+                let exit = summarize_exit(status, &node.stderr_tail, settings);
+                let error = exit
+                    .describe_error()
+                    .unwrap_or_else(|| exit.describe_status());
+                return Some(format!("{id} exited with {error}, perhaps because {doubt}"));
+            }
+            omission = omission.or(program.omission.as_ref());
         }
-        if self.has_begun {
-            return None;
-        }
-        let (program, _) = programs
-            .iter()
-            .zip(self.nodes)
-            .find(|(_, node)| node.exit.is_some())?;
-        program.guess.clone()
+        omission.cloned()
     }
 
     /// Returns a refusal that only the programs have seen.

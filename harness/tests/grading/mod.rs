@@ -19,3 +19,5 @@ mod shards;
 pub(crate) mod submissions;
 #[cfg(target_os = "linux")]
 mod toolchains;
+#[cfg(target_os = "linux")]
+mod zeros;

@@ -216,8 +216,14 @@ impl Course {
 
     /// Grades the class with further flags.
     pub(super) fn grade_class(&self, flags: &str) -> Class {
+        // A crash is undecided if the outer limit is the lower one.
+        let limit = if flags.contains("--memory-limit") {
+            ""
+        } else {
+            "--memory-limit 3800"
+        };
         let output = self.splitbrain(&format!(
-            "{GRADE_CLASS} --format json --csv points.csv {flags}"
+            "{GRADE_CLASS} --format json --csv points.csv {limit} {flags}"
         ));
         self.read_class(&output)
     }

@@ -89,7 +89,7 @@ impl Recipe {
         let mut recipe = Self::new(project, entry, settings);
         if recipe.program.guess.is_none() && entry_point::is_guess(project, entry) {
             recipe.program.guess = Some(format!(
-                "it is only a guess that {} is the program. To choose it or another file, set \
+                "{} is only a guess at the program. To choose it or another file, set \
                  `program` in splitbrain.toml or in --overrides FILE",
                 entry.path.display()
             ));

@@ -65,8 +65,8 @@ pub(super) fn recipe(target: Target<'_>) -> Recipe {
 
 /// Returns the doubt about running the file at `path` with Node.js, if it is in TypeScript.
 pub(super) fn typescript_guess(path: &Path) -> Option<String> {
-    let guess = "Node.js runs TypeScript without compiling it, and so rejects enums and imports \
-                 that do not end in `.ts`. To use a compiler, add `scripts.start` to package.json";
+    let guess = "Node.js does not compile TypeScript, and so rejects enums, and imports that do \
+                 not end in `.ts`. To use a compiler, add `scripts.start` to package.json";
     is_typescript(path).then(|| guess.to_owned())
 }
 

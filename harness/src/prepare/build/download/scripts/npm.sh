@@ -6,9 +6,6 @@ export npm_config_cache="$PWD/cache"
 export npm_config_ignore_scripts=true npm_config_git=/bin/false npm_config_script_shell=/bin/false
 export npm_config_bin_links=false
 
-# The manifest may ask for another package manager, or another version of Node.js.
-export npm_config_force=true
-
 # A lock file chooses where packages go, and Node.js loads modules from the home directory.
 export HOME=/nonexistent
 
@@ -18,10 +15,11 @@ if test -n "$ONLY_REGISTRIES"; then
 fi
 
 # Each package starts from the bare manifests, because an installed one could contain an `.npmrc`.
+# A manifest may ask for another package manager, or another version of Node.js.
 status=0
 for dir; do
     mkdir copy && cp -R project copy || exit
-    (cd "copy/$dir" && npm install --no-audit --no-fund --loglevel=error) || status=1
+    (cd "copy/$dir" && npm install --force --no-audit --no-fund --loglevel=error >/dev/null) || status=1
     rm -rf copy
 done
 exit $status
