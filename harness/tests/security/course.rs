@@ -172,7 +172,8 @@ impl Course {
     /// Returns a shell command with the user, the sandbox level and the outer limits of the course.
     pub(super) fn command(&self, line: &str) -> Command {
         let mut command = Command::new("timeout");
-        command.args(["-sKILL", "600", "prlimit", "--data=4000000000"]);
+        // Below the default of `--memory-limit`, a crash would not be graded.
+        command.args(["-sKILL", "600", "prlimit", "--data=8589934592"]);
         if self.user == User::Ordinary && is_root() {
             let chown = "chown 65534:65534 . && chown -hR 65534:65534 course home private";
             Command::new("sh")
@@ -216,14 +217,8 @@ impl Course {
 
     /// Grades the class with further flags.
     pub(super) fn grade_class(&self, flags: &str) -> Class {
-        // A crash is undecided if the outer limit is the lower one.
-        let limit = if flags.contains("--memory-limit") {
-            ""
-        } else {
-            "--memory-limit 3800"
-        };
         let output = self.splitbrain(&format!(
-            "{GRADE_CLASS} --format json --csv points.csv {limit} {flags}"
+            "{GRADE_CLASS} --format json --csv points.csv {flags}"
         ));
         self.read_class(&output)
     }
