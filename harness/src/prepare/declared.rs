@@ -18,15 +18,33 @@ pub(super) struct PythonScript {
     pub(super) base: PathBuf,
 }
 
+/// Returns whether the file at `path` can declare programs.
+pub(super) fn is_manifest(path: &Path) -> bool {
+    path.ends_with("package.json") || path.ends_with("pyproject.toml") || is_gemspec(path)
+}
+
+fn is_gemspec(path: &Path) -> bool {
+    path.extension() == Some("gemspec".as_ref())
+}
+
 /// Returns the programs that the manifest at `path` declares. One that is not a file, or not yet,
 /// has the path that it would have next to the manifest.
 pub(super) fn find_programs(project: &Project, path: &Path) -> Vec<SourceFile> {
     let dir = path.parent().unwrap_or(Path::new(""));
     if path.ends_with("package.json") {
         Vec::from_iter(node_program(project, dir))
+    } else if is_gemspec(path) {
+        gem_executables(project, dir)
     } else {
         python_scripts(project, dir)
     }
+}
+
+/// Returns the commands of a gem. A gemspec is code, so Bundler's directory for them stands in.
+fn gem_executables(project: &Project, dir: &Path) -> Vec<SourceFile> {
+    let executables = dir.join("exe");
+    let files = project.files.iter();
+    Vec::from_iter(files.filter(|file| file.dir() == executables).cloned())
 }
 
 /// Returns `scripts.start` of a `package.json`, unless that only runs the tests.

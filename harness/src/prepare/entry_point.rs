@@ -206,7 +206,12 @@ fn startable_files(project: &Project) -> Vec<&SourceFile> {
     let undeclared = project.files.iter().filter(|file| {
         !is_declared(project, file) && !script_modules.contains(&file.path) && file.has_main()
     });
-    let files: Vec<_> = project.declared.iter().chain(undeclared).collect();
+    let mut files: Vec<_> = project.declared.iter().chain(undeclared).collect();
+    if files.iter().all(|file| file.is_auxiliary()) {
+        // A Python package may have all its code in `__init__.py`.
+        let is_guarded = |file: &&SourceFile| !file.has_main() && file.text.contains("__main__");
+        files.extend(project.files.iter().filter(is_guarded));
+    }
     if !files.is_empty() {
         return files;
     }

@@ -120,7 +120,7 @@ impl Project {
                 continue;
             }
 
-            if path.ends_with("package.json") || path.ends_with("pyproject.toml") {
+            if declared::is_manifest(path) {
                 manifests.push(path.to_owned());
             } else if is_foreign_source(path) && !has_own_interpreter(entry.path()) {
                 other_sources.push(path.to_owned());

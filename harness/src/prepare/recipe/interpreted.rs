@@ -4,7 +4,7 @@ use std::path::Path;
 
 use workloads::language::Language;
 
-use super::is_installed;
+use super::{Recipe, Target, is_installed};
 use crate::program::{Program, Settings, Shebang};
 
 /// Returns the command that runs a script with `args`. The shebang line selects the interpreter
@@ -40,6 +40,19 @@ pub(super) fn interpreter(
         guess,
         ..Program::with_derived_args(bin, all_args)
     }
+}
+
+/// Returns the recipe for a Ruby program. With a `Gemfile`, it can require the files in `lib`, as
+/// a gem can under `bundle exec`.
+pub(super) fn ruby_recipe(target: Target<'_>) -> Recipe {
+    let Target { project, entry, .. } = target;
+    let mut args = Vec::new();
+    if let Some(dir) = project.find_manifest(&entry.path, "Gemfile") {
+        args.push(format!("-I{}", target.absolute(dir.join("lib"))));
+    }
+    args.push(target.absolute(&entry.path));
+    let program = interpreter(entry.language, &entry.text, &args, target.settings);
+    target.recipe(Vec::new(), program)
 }
 
 /// Returns the interpreter of a script's shebang line, unless it is a known one.

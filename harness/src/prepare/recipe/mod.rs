@@ -111,6 +111,7 @@ impl Recipe {
             Language::Rust => native::rust_recipe(target),
             Language::C | Language::Cpp => native::c_recipe(target),
             Language::Java => java::recipe(target),
+            Language::Ruby => interpreted::ruby_recipe(target),
             language if language.has_recipe() => target.recipe(Vec::new(), target.interpreted()),
             _ => target.recipe(Vec::new(), Program::new(target.path(), &[])),
         };

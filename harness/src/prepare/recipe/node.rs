@@ -6,7 +6,7 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use sandbox::lookup;
 use serde_json::Value;
 
-use super::{BUILD_REMEDY, Recipe, Target};
+use super::{BUILD_REMEDY, Recipe, Target, is_installed};
 use crate::prepare::build::{Blame, Dependencies, PNPM_LOCK, Step};
 use crate::prepare::declared::start_script;
 use crate::prepare::language::is_typescript;
@@ -18,13 +18,15 @@ const NPM_SCRIPT: &str = include_str!("scripts/npm.sh");
 const NODE_DIR_MODULE: &str = include_str!("scripts/node_dir.mjs");
 /// Gives a script the commands of the packages, as npm does.
 const PACKAGE_PATH: &str = "PATH=$PWD/node_modules/.bin:$PATH";
+/// The files that mark a project of another runtime, and the command that gives it a script.
+const OTHER_RUNTIMES: [([&str; 2], &[&str]); 2] = [
+    (["bun.lock", "bun.lockb"], &["bun", "run"]),
+    (["deno.json", "deno.jsonc"], &["deno", "run", "-A"]),
+];
 
 pub(super) fn recipe(target: Target<'_>) -> Recipe {
     let Target { project, entry, .. } = target;
-    let mut program = target.interpreted();
-    if !project.has_custom_build {
-        program.guess = program.guess.or_else(|| typescript_guess(&entry.path));
-    }
+    let mut program = other_runtime_program(target).unwrap_or_else(|| node_program(target));
     let Some(dir) = project.find_manifest(&entry.path, "package.json") else {
         return target.recipe(Vec::new(), program);
     };
@@ -55,12 +57,48 @@ pub(super) fn recipe(target: Target<'_>) -> Recipe {
     }
 
     if is_plain {
+        if !command.is_empty() {
+            program = node_program(target);
+        }
         return target.recipe(steps, program);
     }
     Recipe {
         shown_command: Some(vec!["npm".to_owned(), "start".to_owned()]),
         ..target.recipe(steps, start_program(target, dir, command))
     }
+}
+
+fn node_program(target: Target<'_>) -> Program {
+    let mut program = target.interpreted();
+    if !target.project.has_custom_build && program.guess.is_none() {
+        program.guess = typescript_guess(&target.entry.path);
+    }
+    program
+}
+
+/// Returns the program of a project for Bun or Deno, unless a `#!` line chooses the runtime.
+/// Node.js stands in for a runtime that is not installed.
+fn other_runtime_program(target: Target<'_>) -> Option<Program> {
+    let Target { project, entry, .. } = target;
+    if entry.text.starts_with("#!") {
+        return None;
+    }
+    let has_file = |name: &&str| project.find_manifest(&entry.path, name).is_some();
+    let mut runtimes = OTHER_RUNTIMES.iter();
+    let (_, command) = runtimes.find(|(files, _)| files.iter().any(has_file))?;
+    let (&runtime, options) = command.split_first()?;
+
+    if !is_installed(runtime, target.settings) {
+        return Some(Program {
+            guess: Some(format!(
+                "the project is for `{runtime}`, but Node.js has run it. Install `{runtime}`"
+            )),
+            ..target.interpreted()
+        });
+    }
+    let mut args = Vec::from_iter(options.iter().copied().map(str::to_owned));
+    args.push(target.absolute(&entry.path));
+    Some(Program::with_derived_args(runtime, args))
 }
 
 /// Returns the doubt about running the file at `path` with Node.js, if it is in TypeScript.

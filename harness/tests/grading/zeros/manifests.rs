@@ -273,3 +273,55 @@ fn typescript_runs_unless_it_needs_a_compiler() {
         .env
         .assert_prints(&format!("{test} class/enum/main.ts"), 3, "rejects enums");
 }
+
+/// Returns the files of a project for Bun, and of one for Deno. Node.js can run neither.
+pub(super) fn projects_of_other_runtimes() -> [(&'static str, &'static str, String); 2] {
+    let node = |global: &str| format!("{global}.version;\n{JAVASCRIPT}");
+    [
+        ("bun", "bun.lock", node("Bun")),
+        ("deno", "deno.json", node("Deno")),
+    ]
+}
+
+#[test]
+fn project_of_a_missing_runtime_is_not_graded() {
+    let mut class = require!(Class::new(&["node"]));
+    for (runtime, manifest, node) in projects_of_other_runtimes() {
+        let files = [(manifest, "{}"), ("main.mjs", &node)];
+        class.add(runtime, Undecided("Node.js has run it. Install"), &files);
+    }
+    class.add(
+        "portable",
+        Full,
+        &[("bun.lock", "{}"), ("main.mjs", JAVASCRIPT)],
+    );
+    class.assert_grades("", "");
+}
+
+#[test]
+fn packages_of_python_and_ruby_are_programs() {
+    let mut class = require!(Class::new(&["ruby"]));
+    let guarded = format!("{PYTHON}\nif __name__ == '__main__': pass");
+    let package = [
+        ("src/node/__init__.py", &*guarded),
+        ("tests/test_node.py", "import node"),
+    ];
+    class.add("package", Full, &package);
+
+    let library = "$stdout.sync = true
+        $stdin.each_line do |line|
+          src, dest, body = JSON.parse(line).values_at('src', 'dest', 'body')
+          body.update('type' => body['type'] + '_ok', 'in_reply_to' => body.delete('msg_id'))
+          puts JSON.generate(src: dest, dest: src, body: body)
+        end";
+    let command = "#!/usr/bin/env ruby\nrequire 'json'\nrequire 'node/serve'";
+    let gem = [
+        ("Gemfile", "gemspec"),
+        ("node.gemspec", ""),
+        ("lib/node/serve.rb", library),
+        ("exe/node", command),
+        ("bin/console", command),
+    ];
+    class.add("gem", Full, &gem);
+    class.assert_grades("", "");
+}

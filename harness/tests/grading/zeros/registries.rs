@@ -4,6 +4,7 @@ use support::require;
 
 use super::Expect::Full;
 use super::builds::{cmake_project, needs_own_flag};
+use super::manifests::projects_of_other_runtimes;
 use super::{Class, JAVASCRIPT, PYTHON};
 
 const WITH_TOOLS: &str = "export PATH=$PWD/tools/bin:$PATH;";
@@ -96,6 +97,20 @@ fn cmake_4_builds_a_project_for_cmake_3() {
         ("main.c", &needs_own_flag()),
     ];
     class.add("ada", Full, &files);
+
+    class.assert_grades(WITH_TOOLS, "");
+}
+
+#[test]
+#[ignore = "downloads Bun and Deno"]
+fn bun_and_deno_run_their_projects() {
+    let mut class = require!(Class::new(&["npm"]));
+    for (runtime, manifest, node) in projects_of_other_runtimes() {
+        class.add(runtime, Full, &[(manifest, "{}"), ("main.mjs", &node)]);
+    }
+    class
+        .env
+        .assert_succeeds("npm install -g --prefix tools --allow-scripts bun,deno bun deno");
 
     class.assert_grades(WITH_TOOLS, "");
 }
