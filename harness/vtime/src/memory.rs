@@ -5,7 +5,7 @@ use crate::sys::trace::{Tid, read_memory, write_memory};
 const SECOND_NS: u64 = 1_000_000_000;
 
 /// The smallest page size of the supported architectures.
-const PAGE_BYTES: u64 = 4096;
+pub(crate) const PAGE_BYTES: u64 = 4096;
 
 /// The length after which the search for the end of a string stops.
 const MAX_STRING_BYTES: usize = 4096;

@@ -25,6 +25,7 @@ impl World {
     /// Kill all nodes that lose power first. The changes of running nodes that share the directory
     /// are kept. A failure to undo a change is recorded in the diagnostics.
     pub fn lose_power(&mut self, node: usize) -> Vec<LostChange> {
+        self.network.forget_ports(node);
         if !self.has_disk(node) {
             return Vec::new();
         }

@@ -29,6 +29,7 @@ impl World {
             );
             changes::on_advance(self, time_ns);
             self.now_ns = time_ns;
+            self.network.set_time(time_ns);
             self.disks.write_back(time_ns);
         }
 

@@ -7,7 +7,7 @@ use std::os::unix::net::UnixStream;
 use bytes::Bytes;
 use hardware::socket::{End, SocketEvent};
 use nix::errno::Errno;
-use nix::sys::epoll::{EpollEvent, EpollTimeout};
+use nix::sys::epoll::{EpollEvent, EpollFlags, EpollTimeout};
 use nix::sys::socket::{MsgFlags, recv};
 
 use super::{Action, LISTENER_KEY, MAILBOX_KEY, Network, key_to_end};
@@ -51,12 +51,15 @@ impl Network {
         let mut ready = [EpollEvent::empty(); 64];
         while let Some(hub) = &self.hub {
             let count = hub.epoll.wait(&mut ready, EpollTimeout::ZERO).unwrap_or(0);
-            for key in ready[..count].iter().map(EpollEvent::data) {
-                match key {
+            for event in &ready[..count] {
+                match event.data() {
                     LISTENER_KEY => has_closed_listener = true,
                     MAILBOX_KEY => has_datagrams = true,
-                    _ => {
+                    key => {
                         self.readable.insert(key_to_end(key));
+                        if event.events().contains(EpollFlags::EPOLLRDHUP) {
+                            self.on_hangup(key_to_end(key), event.events());
+                        }
                     }
                 }
             }

@@ -53,7 +53,7 @@ impl Network {
         })
     }
 
-    fn is_loopback(&self, end: End) -> bool {
+    pub(super) fn is_loopback(&self, end: End) -> bool {
         self.ends
             .get(&end)
             .is_some_and(|state| self.loopback_ends.contains(&(state.node, end)))

@@ -17,8 +17,8 @@
 //!
 //! `commands` executes the caller's commands, and `events` collects what programs have sent.
 //! `datagrams` has the sockets without connections, and `loopback` the connections within a host.
-//! `urgent` marks the urgent bytes of a connection. `tables` looks up and registers sockets for the
-//! system calls, which are in `syscalls::net`.
+//! `urgent` marks the urgent bytes of a connection, and `time_wait` keeps its port. `tables` looks
+//! up and registers sockets for the system calls, which are in `syscalls::net`.
 
 mod commands;
 mod datagrams;
@@ -26,6 +26,7 @@ mod events;
 mod loopback;
 mod socket;
 mod tables;
+mod time_wait;
 mod unix_names;
 mod urgent;
 
@@ -42,7 +43,7 @@ use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::socket::{AddressFamily, Backlog, SockFlag, SockType, UnixAddr, bind, listen};
 
 use super::state::ThreadId;
-use crate::command::{Event, EventKind};
+use crate::command::{Event, EventKind, TimeNs};
 use crate::host::Host;
 use crate::model::addresses::{Binding, loopback_like, unspecified};
 use crate::model::footprint::{ENTRY_BYTES, Footprint, total_bytes};
@@ -97,6 +98,7 @@ pub(crate) struct Network {
     backlogged: BTreeSet<End>,
     /// Events that have not been reported yet.
     events: Vec<Event>,
+    now_ns: TimeNs,
     connection_count: u64,
     next_ports: BTreeMap<Option<usize>, u16>,
     actions: VecDeque<Action>,
@@ -220,6 +222,8 @@ pub(crate) struct TracerEnd {
     is_throttled: bool,
     is_congested: bool,
     has_seen_eof: bool,
+    /// Whether the program has stopped sending, even if the tracer has yet to read its data.
+    has_hung_up: bool,
     /// Whether the program has written since its peer on the same host closed the connection.
     has_provoked_reset: bool,
     /// The options that were last reported.
@@ -456,6 +460,7 @@ impl Network {
         self.backlogged.remove(&end);
         let state = self.ends.remove(&end)?;
         self.loopback_ends.remove(&(state.node, end));
+        self.on_end_removed(&state);
         Some(state)
     }
 }

@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use hardware::socket::{End, Timeouts};
 use libc::{IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, SOL_SOCKET};
 
+use crate::command::TimeNs;
 use crate::model::addresses::Binding;
 use crate::model::footprint::{ENTRY_BYTES, Footprint};
 
@@ -34,6 +35,8 @@ pub(crate) struct Socket {
     /// The errno that the program has yet to see.
     pub(crate) error: Option<i32>,
     pub(crate) end: Option<End>,
+    /// The time until which it keeps its port, if it has sent the first FIN.
+    pub(crate) time_wait_end_ns: Option<TimeNs>,
     /// The options that the program has set, by level and name. `SO_LINGER` is 1 if it makes
     /// `close` send a reset.
     pub(crate) options: BTreeMap<(i32, i32), i32>,
@@ -79,6 +82,7 @@ impl Socket {
             peer: None,
             state: SocketState::Fresh,
             end: None,
+            time_wait_end_ns: None,
             options: BTreeMap::new(),
         }
     }

@@ -38,9 +38,13 @@ impl Network {
         })
     }
 
-    /// Forgets a socket that no process has open.
+    /// Forgets a socket that no process has open, unless it is in `TIME_WAIT`.
     pub(crate) fn unbind(&mut self, inode: u64) {
-        if let Some(socket) = self.sockets.get_mut(&inode) {
+        if let Some(socket) = self.sockets.get_mut(&inode)
+            && socket
+                .time_wait_end_ns
+                .is_none_or(|end_ns| end_ns <= self.now_ns)
+        {
             socket.bound = None;
         }
     }

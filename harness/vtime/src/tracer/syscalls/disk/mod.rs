@@ -19,7 +19,7 @@ use crate::tracer::World;
 use crate::tracer::disk::OpenFile;
 use crate::tracer::state::{Fixups, WaitReason};
 pub(super) use names::NameChange;
-pub(super) use sync::SyncCall;
+pub(super) use sync::{SyncCall, msync};
 pub(super) use write_calls::WriteCall;
 
 /// The effect of a system call on a simulated disk.

@@ -8,12 +8,13 @@ use std::path::{Path, PathBuf};
 use hardware::{DiskHit, DiskMode};
 
 use super::{Outcome, find_file, path_on_disk};
+use crate::memory::PAGE_BYTES;
 use crate::model::disk::{FileId, MIN_SYNC_NS, SyncScope, WHOLE_FILE};
 use crate::sys::procfs;
 use crate::tracer::World;
 use crate::tracer::disk::Descriptor;
 use crate::tracer::mappings::Mapping;
-use crate::tracer::syscalls::Syscall;
+use crate::tracer::syscalls::{Syscall, SyscallAction};
 
 /// An `msync` of more mappings than this syncs the whole disk, which reads each file only once.
 const MAX_MSYNC_REQUESTS: usize = 16;
@@ -112,10 +113,25 @@ fn sync_file_range(world: &mut World, call: &Syscall) -> Option<Outcome> {
     Some(Outcome::default())
 }
 
+/// Checks the arguments of an `msync`, which flushes nothing.
+pub(in crate::tracer::syscalls) fn msync(_: &mut World, call: &Syscall) -> SyscallAction {
+    SyscallAction::Return(if is_valid_msync(call) {
+        0
+    } else {
+        -i64::from(libc::EINVAL)
+    })
+}
+
+/// Returns whether an `msync` starts at a page, and has flags that go together.
+fn is_valid_msync(call: &Syscall) -> bool {
+    let mode = call.int_arg(2) & !libc::MS_INVALIDATE;
+    call.args[0].is_multiple_of(PAGE_BYTES) && matches!(mode, 0 | libc::MS_ASYNC | libc::MS_SYNC)
+}
+
 /// Returns the parts of files on the node's disk that an `msync` makes durable, if it waits.
 fn msync_requests(world: &World, call: &Syscall) -> Option<Vec<SyncRequest>> {
     let [address, length, flags, ..] = call.args;
-    if flags as i32 & libc::MS_SYNC == 0 {
+    if flags as i32 & libc::MS_SYNC == 0 || !is_valid_msync(call) {
         return None;
     }
 

@@ -31,6 +31,9 @@ pub(super) fn bind(world: &mut World, call: &Syscall, mut target: Target) -> Net
     if !ip.is_unspecified() && !world.network.is_local(target.node, ip) {
         return Err(libc::EADDRNOTAVAIL);
     }
+    if target.socket.protocol == Protocol::Tcp && address.port() != 0 {
+        check_time_wait(world, &target, address)?;
+    }
     let binding = claim(world, &target, address)?;
     target.socket.local = Some(binding.address);
     target.socket.bound = target.socket.local;
@@ -42,6 +45,22 @@ pub(super) fn bind(world: &mut World, call: &Syscall, mut target: Target) -> Net
     }
     target.save(world);
     Ok(SyscallAction::Return(0))
+}
+
+/// Fails if a connection that was closed a short time ago still holds `address`.
+fn check_time_wait(world: &mut World, target: &Target, address: SocketAddr) -> Result<(), i32> {
+    world.update_network(Network::find_readable_sockets);
+    let binding = target.socket.binding(address);
+    if !world.network.is_in_time_wait(target.node, binding) {
+        return Ok(());
+    }
+    let note = format!(
+        "could not bind port {}, which a closed connection holds for a minute (TIME_WAIT), as on \
+         Linux. Set SO_REUSEADDR before bind",
+        address.port()
+    );
+    world.diagnostics.record_note(Some(target.node), note);
+    Err(libc::EADDRINUSE)
 }
 
 /// Checks that `address` is free, and chooses a port if it has none.

@@ -9,7 +9,7 @@ use crate::arch::legacy;
 use crate::tracer::syscalls::PathArg::{At, Cwd, Target};
 use crate::tracer::syscalls::condition::Condition::{Not, OnNetwork};
 use crate::tracer::syscalls::disk::DiskEffect::{self, Name, Sync, Write};
-use crate::tracer::syscalls::disk::{NameChange, SyncCall, WriteCall};
+use crate::tracer::syscalls::disk::{self, NameChange, SyncCall, WriteCall};
 use crate::tracer::syscalls::metadata::StatCall;
 use crate::tracer::syscalls::net::SocketCall;
 use crate::tracer::syscalls::nonblocking::RetriedCall;
@@ -325,9 +325,7 @@ pub(in crate::tracer::syscalls) static ROWS: &[Row] = &[
     Row::skip(libc::SYS_fdatasync)
         .only_if(SYNCS_MATTER)
         .on_disk(Sync(SyncCall::Fdatasync)),
-    Row::skip(libc::SYS_msync)
-        .only_if(SYNCS_MATTER)
-        .on_disk(Sync(SyncCall::Msync)),
+    Row::trap(libc::SYS_msync, disk::msync).on_disk(Sync(SyncCall::Msync)),
     Row::skip(libc::SYS_sync)
         .only_if(SYNCS_MATTER)
         .on_disk(Sync(SyncCall::All)),
