@@ -1,9 +1,10 @@
 //! The fields of a file that no check uses. Tools add fields of their own, so these are no errors.
 
+use super::other_clocks::OtherClocks;
 use crate::formatting::truncate;
 
 /// The number of fields that a report names.
-const MAX_FIELDS: usize = 16;
+pub(super) const MAX_FIELDS: usize = 16;
 pub(super) const MAX_NAME_CHARS: usize = 40;
 
 /// The words for the outcome of an operation, whether they name a field or are its value.
@@ -52,6 +53,7 @@ pub(crate) struct IgnoredFields {
     /// Whether Jepsen or Splitbrain recorded the history. Both log more than a check needs, so
     /// nothing is reported.
     pub(crate) are_expected: bool,
+    pub(super) clocks: OtherClocks,
 }
 
 impl IgnoredFields {

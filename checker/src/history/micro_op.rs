@@ -16,8 +16,6 @@ pub(crate) enum MicroFunction {
 }
 
 impl MicroFunction {
-    const ALL: [Self; 4] = [Self::Read, Self::Write, Self::Append, Self::Scan];
-
     pub(crate) fn as_str(self) -> &'static str {
         match self {
             Self::Read => "r",
@@ -29,16 +27,20 @@ impl MicroFunction {
 
     #[inline]
     pub(super) fn from_name(name: &str) -> Option<Self> {
-        Self::ALL
-            .into_iter()
-            .find(|function| function.as_str() == name)
+        Some(match name {
+            "r" | "read" => Self::Read,
+            "w" | "write" => Self::Write,
+            "append" => Self::Append,
+            "scan" => Self::Scan,
+            _ => return None,
+        })
     }
 
-    /// Parses a JSON string. It may hold an EDN keyword, which starts with a colon.
+    /// Parses a JSON string. It may hold an EDN keyword or symbol, with its mark.
     #[inline]
     pub(super) fn from_json(json: &str) -> Option<Self> {
         let name = json.strip_prefix('"')?.strip_suffix('"')?;
-        Self::from_name(name.strip_prefix(':').unwrap_or(name))
+        Self::from_name(name.strip_prefix([':', '\'']).unwrap_or(name))
     }
 }
 

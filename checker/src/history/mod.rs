@@ -30,6 +30,7 @@ mod numbering;
 mod op_error;
 mod operation;
 mod origin;
+mod other_clocks;
 mod rounds;
 mod surrogates;
 mod time_order;

@@ -191,3 +191,34 @@ fn stale_read_among_repeated_values_has_a_short_witness() {
         assert!(!output.stdout.contains("more operations"), "{output}");
     }
 }
+
+#[test]
+fn operation_that_ends_at_the_largest_time_is_indeterminate() {
+    assert_cases(
+        "endless-get.jsonl --model register | 0 | PASS
+        endless-cas.jsonl --model cas-register | 0 | PASS
+        endless-put.jsonl --model register | 0 | PASS
+        endless.edn --model register | 0 | PASS",
+    );
+}
+
+#[test]
+fn unknown_field_that_may_be_the_time_must_agree_with_the_lines() {
+    assert_cases(
+        "other-time-field.jsonl --model kv | 65 | \"timestamp\" may hold the time
+        other-time-field.jsonl --model kv --stop-on-violation | 65 | may hold the time
+        other-time-field.jsonl --model kv --ignore-time | 0 | PASS
+        other-time-field.edn --model register | 65 | \"at\" may hold the time
+        other-fields.jsonl --model register | 0 | PASS",
+    );
+}
+
+#[test]
+fn edn_is_read_as_its_specification_says() {
+    assert_cases(
+        "tags.edn --model register | 1 | #my/err
+        namespaced-map.edn --model register | 0 | PASS
+        long-names.edn --model rw-register | 0 | PASS
+        long-names.edn | 0 | PASS",
+    );
+}

@@ -46,7 +46,7 @@ pub(super) fn parse_event<'a>(
                 let function = text.strip_prefix(b":").unwrap_or(text);
                 event.f = Some(Cow::Borrowed(decode_utf8(function)?));
             }
-            (b":time", first) => event.time = parse_time(lexer.value(first, tokens)?)?,
+            (b":time", first) => event.time = parse_time(lexer.value(first, tokens)?, tokens)?,
             (b":index", Lexeme::Atom(text)) => {
                 event.index = str::from_utf8(text)
                     .ok()
@@ -91,9 +91,16 @@ fn parse_extra<'a>(
     tokens: &mut Tokens<'a>,
 ) -> Result<()> {
     let name = String::from_utf8_lossy(name.strip_prefix(b":").unwrap_or(name));
-    if let Field::Extra(meaning) = Field::from_name(&name)
-        && meaning != Extra::Unknown
-    {
+    let meaning = match Field::from_name(&name) {
+        Field::Extra(meaning) => meaning,
+        _ => Extra::Unknown,
+    };
+    // An unknown field may hold an outcome or a time, neither of which is a collection.
+    let first = match meaning {
+        Extra::Unknown => lexer.skip_tags(first)?,
+        _ => first,
+    };
+    if meaning != Extra::Unknown || matches!(first, Lexeme::Atom(_) | Lexeme::Text(_)) {
         let offset = lexer.offset;
         match lexer.value(first, tokens) {
             Ok(value) => {
@@ -176,9 +183,10 @@ fn parse_kind(keyword: &[u8]) -> Option<EventKind> {
     }
 }
 
-fn parse_time(field: FieldValue<'_>) -> Result<Option<u64>> {
+fn parse_time(field: FieldValue<'_>, tokens: &Tokens<'_>) -> Result<Option<u64>> {
     let FieldValue::Inline(value) = field else {
-        return Err(BAD_TIME);
+        let time_ns = tokens.as_json(field).and_then(|text| text.parse().ok());
+        return time_ns.map(Some).ok_or(BAD_TIME);
     };
     match value.as_integer() {
         Some(time_ns @ 0..) => Ok(Some(time_ns.cast_unsigned())),

@@ -4,7 +4,7 @@
 use super::fast_json::parse_small_integer;
 use crate::history::Val;
 
-/// A lexeme. The reader macros that only annotate a form, such as tags, never become lexemes.
+/// A lexeme. Metadata, quotes and discarded forms never become lexemes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Lexeme<'a> {
     /// An opening bracket: `[`, `(`, `{`, or `#` for a set.
@@ -15,6 +15,8 @@ pub(super) enum Lexeme<'a> {
     Atom(&'a [u8]),
     /// The contents of a string or regular expression, with their escapes.
     Text(&'a [u8]),
+    /// A tag such as `#inst`, a record name or the namespace of a map. It starts the next form.
+    Tag(&'a [u8]),
 }
 
 /// The reason why parsing stopped.
@@ -118,6 +120,7 @@ impl<'a> Lexer<'a> {
         loop {
             match self.next_or_discard()? {
                 Some(lexeme) if forms_to_skip == 0 => return Ok(lexeme),
+                Some(Lexeme::Tag(_)) => {}
                 Some(lexeme) => {
                     self.skip_rest(lexeme)?;
                     forms_to_skip -= 1;
@@ -127,14 +130,23 @@ impl<'a> Lexer<'a> {
         }
     }
 
+    /// Returns the first lexeme from `first` on that is not a tag.
+    #[inline]
+    pub(super) fn skip_tags(&mut self, mut first: Lexeme<'a>) -> Result<Lexeme<'a>> {
+        while let Lexeme::Tag(_) = first {
+            first = self.next()?;
+        }
+        Ok(first)
+    }
+
     /// Skips the rest of the form that starts with `first`. This only counts brackets, so it
     /// accepts collections that Clojure prints but cannot read.
     #[inline]
-    pub(super) fn skip_rest(&mut self, first: Lexeme<'_>) -> Result<()> {
-        let mut depth = match first {
+    pub(super) fn skip_rest(&mut self, first: Lexeme<'a>) -> Result<()> {
+        let mut depth = match self.skip_tags(first)? {
             Lexeme::Open(_) => 1_usize,
             Lexeme::Close(_) => return Err(UNMATCHED),
-            Lexeme::Atom(_) | Lexeme::Text(_) => 0,
+            _ => 0,
         };
         while depth > 0 {
             match self.next_or_discard()? {
@@ -175,10 +187,10 @@ impl<'a> Lexer<'a> {
                         _ if second == b'#' || IS_DELIMITER[usize::from(second)] => {
                             self.atom(self.offset - 2, self.offset - 1)?
                         }
-                        // A tag such as `#inst`, a record name or the namespace of a map.
                         _ => {
-                            self.atom(self.offset, self.offset)?;
-                            continue;
+                            let start = self.offset - 2;
+                            self.atom(start, self.offset)?;
+                            Lexeme::Tag(&self.input[start..self.offset])
                         }
                     }
                 }

@@ -1,7 +1,8 @@
 //! Converts EDN forms to JSON values.
 //!
 //! Lists and vectors become arrays, sets become sorted arrays, and maps become objects. Keywords
-//! become strings that start with a colon. Symbols, characters, ratios and `##NaN` become strings.
+//! become strings that start with a colon, symbols with an apostrophe, and characters with a
+//! backslash. Ratios and `##NaN` become strings, and a tagged element an object with its tag as key.
 
 use std::borrow::Cow;
 
@@ -49,6 +50,10 @@ impl<'a> Lexer<'a> {
             },
             Lexeme::Text(text) => string_token(&unescape(decode_utf8(text)?)),
             Lexeme::Close(_) => return Err(UNMATCHED),
+            Lexeme::Tag(tag) => {
+                let inner_depth = max_depth.checked_sub(1).ok_or(TOO_DEEP)?;
+                self.push_tagged(decode_utf8(tag)?, tokens, inner_depth)?
+            }
             Lexeme::Open(open) => {
                 if open == b'[' && self.push_integer_vector(tokens) {
                     return Ok(());
@@ -65,6 +70,55 @@ impl<'a> Lexer<'a> {
         };
         tokens.all.push(token);
         Ok(())
+    }
+
+    /// Parses the form after `tag`, and returns the token that completes its value.
+    #[inline(never)]
+    fn push_tagged(
+        &mut self,
+        tag: &str,
+        tokens: &mut Tokens<'a>,
+        max_depth: u8,
+    ) -> Result<Token<'a>> {
+        let first = self.next()?;
+        if let (Some(namespace), Lexeme::Open(b'{')) = (tag.strip_prefix("#:"), first) {
+            return self.push_namespaced_map(namespace, tokens, max_depth);
+        }
+
+        tokens.all.push(string_token(tag));
+        match first {
+            Lexeme::Text(text) if let Some(canonical) = canonical_text(tag, decode_utf8(text)?) => {
+                tokens.all.push(string_token(&canonical));
+            }
+            _ => self.push_form(first, tokens, max_depth)?,
+        }
+        Ok(Token::Map(2))
+    }
+
+    /// Parses the rest of `#:namespace{`, whose keys are in that namespace unless they name one.
+    fn push_namespaced_map(
+        &mut self,
+        namespace: &str,
+        tokens: &mut Tokens<'a>,
+        max_depth: u8,
+    ) -> Result<Token<'a>> {
+        let mut count = 0;
+        loop {
+            let first = self.next()?;
+            match first {
+                Lexeme::Close(b'}') if count % 2 == 1 => return Err(MISSING_VALUE),
+                Lexeme::Close(b'}') => return Ok(Token::Map(count)),
+                Lexeme::Atom(atom)
+                    if count % 2 == 0
+                        && inline_value(atom).is_none()
+                        && let Some(key) = qualify(decode_utf8(atom)?, namespace) =>
+                {
+                    tokens.all.push(string_token(&key));
+                }
+                _ => self.push_form(first, tokens, max_depth)?,
+            }
+            count += 1;
+        }
     }
 
     /// Parses the rest of the collection that starts with `open`, and returns its number of forms.
@@ -145,11 +199,38 @@ fn atom_token(atom: &str) -> Token<'_> {
     }
 
     match atom.strip_prefix('\\') {
-        Some(name) => match named_character(name) {
-            Some(character) => string_token(&character.to_string()),
-            None => string_token(name),
-        },
-        None => string_token(atom),
+        Some(name) if let Some(character) = named_character(name) => {
+            string_token(&format!("\\{character}"))
+        }
+        _ if is_symbol(atom) => string_token(&format!("'{atom}")),
+        _ => string_token(atom),
+    }
+}
+
+fn is_symbol(atom: &str) -> bool {
+    let unsigned = atom.trim_start_matches(['+', '-']);
+    !unsigned.starts_with(|first: char| first.is_ascii_digit() || "#:\\".contains(first))
+}
+
+/// Returns the string for the key `atom` of a namespaced map, if it is a keyword or a symbol.
+fn qualify(atom: &str, namespace: &str) -> Option<String> {
+    let (mark, name) = match atom.strip_prefix(':') {
+        Some(name) => (':', name),
+        None => is_symbol(atom).then_some(('\'', atom))?,
+    };
+    Some(match name.split_once('/') {
+        Some(("_", name)) => format!("{mark}{name}"),
+        Some(_) => format!("{mark}{name}"),
+        None => format!("{mark}{namespace}/{name}"),
+    })
+}
+
+/// Returns the one spelling of an instant or a UUID.
+fn canonical_text(tag: &str, text: &str) -> Option<String> {
+    match tag {
+        "#inst" => Some(text.parse::<jiff::Timestamp>().ok()?.to_string()),
+        "#uuid" => Some(text.to_ascii_lowercase()),
+        _ => None,
     }
 }
 

@@ -62,6 +62,12 @@ impl Default for ParsedEvent<'_> {
 }
 
 impl ParsedEvent<'_> {
+    /// Returns whether this is a completion at the largest time, which is how users of Porcupine
+    /// record a timeout. A signed and an unsigned clock have different limits.
+    pub(super) fn never_completes(&self) -> bool {
+        self.kind == EventKind::Ok && self.time >= Some(i64::MAX.cast_unsigned())
+    }
+
     /// Returns whether this is a dequeue that failed for a reason other than an empty queue.
     pub(super) fn is_unavailable(&self) -> bool {
         let Some(error) = self.error else {
@@ -195,8 +201,8 @@ impl<'a> Interval<'a> {
         let Some(function) = line.f.as_deref().or(long_function) else {
             return Err(IntervalError::MissingField("f"));
         };
-        let start = parse_time("start", field(Extra::Start))?;
-        let end = parse_time("end", field(Extra::End))?;
+        let start = parse_time("start", field(Extra::Start), tokens)?;
+        let end = parse_time("end", field(Extra::End), tokens)?;
 
         let has_output = field(Extra::Output).is_some_and(|output| !output.is_null());
         let outcome = match line.has_type.then_some(line.kind) {
@@ -236,12 +242,12 @@ fn is_error(text: &[u8]) -> bool {
 fn parse_time(
     name: &'static str,
     field: Option<FieldValue<'_>>,
+    tokens: &Tokens<'_>,
 ) -> Result<Option<u64>, IntervalError> {
     let time = match field.filter(|field| !field.is_null()) {
         None => return Ok(None),
         Some(FieldValue::Inline(value)) => value.as_integer().and_then(|time| time.try_into().ok()),
-        Some(FieldValue::Json(text)) => text.parse().ok(),
-        Some(FieldValue::Tokens(..)) => None,
+        Some(field) => tokens.as_json(field).and_then(|text| text.parse().ok()),
     };
     time.map(Some).ok_or(IntervalError::BadTime(name))
 }

@@ -3,6 +3,7 @@
 use super::error::{LineError, explain_value_error};
 use super::event::{Interval, NEMESIS, ParsedEvent, has_start};
 use super::tokens::{FieldValue, Tokens};
+use crate::history::other_clocks::Reading;
 use crate::history::{Event, EventKind, HistoryBuilder, MicroOp, Origin, Val};
 use crate::interface::TXN_NAME;
 
@@ -111,19 +112,53 @@ impl EventSink {
             self.builder.history.numbering.push(position, index);
         }
 
+        let (kind, time_ns) = if event.never_completes() {
+            (EventKind::Info, None)
+        } else {
+            (event.kind, event.time)
+        };
+        if !event.extras.is_empty() && event.time.is_none() {
+            self.track_other_clocks(event, tokens, process, line);
+        }
+
         let interned_event = Event {
             line,
             process,
-            kind: event.kind,
+            kind,
             function,
             key: intern(self, event.key)?,
             value,
-            time_ns: event.time,
+            time_ns,
             origin,
         };
         self.builder
             .push(&interned_event)
             .map_err(|error| LineError::new(text, error.to_string()))
+    }
+
+    /// Records the unknown fields of an event without a time, which may hold its time.
+    #[inline(never)]
+    fn track_other_clocks(
+        &mut self,
+        event: &ParsedEvent<'_>,
+        tokens: &Tokens<'_>,
+        process: Val,
+        line: u32,
+    ) {
+        let ignored = &mut self.builder.history.ignored;
+        if ignored.are_expected || event.kind == EventKind::Info {
+            return;
+        }
+        for extra in &tokens.extras[event.extras.clone()] {
+            let reading = || match extra.value {
+                FieldValue::Inline(value) => Some(Reading::Number(value.as_integer()? as f64)),
+                other => Reading::from_json(tokens.as_json(other)?),
+            };
+            let is_call = event.kind == EventKind::Invoke;
+            ignored
+                .clocks
+                .push(&extra.name, reading, process, is_call, line);
+        }
     }
 
     #[inline(never)]

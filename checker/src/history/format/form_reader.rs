@@ -209,6 +209,7 @@ impl<'a> Scanner<'a> {
         next_byte?;
 
         let first = self.lexer.next()?;
+        let first = self.lexer.skip_tags(first)?;
         self.state.outer_list = match (self.state.outer_list, first) {
             (OuterList::Unknown, Lexeme::Open(b'[' | b'(')) => OuterList::Open,
             (OuterList::Open, Lexeme::Close(b']' | b')')) => OuterList::Closed,

@@ -51,6 +51,7 @@ impl std::error::Error for HistoryError {}
 /// Fails on an I/O error, a syntax error, or an event that contradicts earlier ones.
 pub fn read_history(input: impl io::Read + Send) -> Result<History, HistoryError> {
     let (mut history, mut error) = read(input).map_err(HistoryError::Io)?;
+    error = error.or_else(|| history.validate_line_order().err());
     if error.is_none() && history.time_order().needs_sorting() {
         error = history.sort_by_time().err();
     }

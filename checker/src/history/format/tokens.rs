@@ -95,6 +95,18 @@ impl<'a> Tokens<'a> {
         }
     }
 
+    /// Returns the text of a value that is neither inline nor a collection of EDN.
+    pub(super) fn as_json(&self, field: FieldValue<'a>) -> Option<&str> {
+        match field {
+            FieldValue::Inline(_) => None,
+            FieldValue::Json(json) => Some(json),
+            FieldValue::Tokens(start, end) => match &self.all[start as usize..end as usize] {
+                [Token::Json(json)] => Some(json),
+                _ => None,
+            },
+        }
+    }
+
     /// Returns the value that consists of all tokens from index `start` on.
     pub(super) fn field_since(&self, start: usize) -> FieldValue<'a> {
         FieldValue::Tokens(start as u32, self.all.len() as u32)

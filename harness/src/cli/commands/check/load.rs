@@ -105,6 +105,8 @@ impl LoadedHistory {
             }
             return Ok(());
         }
+        let line_order = self.history.validate_line_order();
+        line_order.map_err(|error| bad_data_error(args, format!("{error} {IGNORE_TIME_HINT}")))?;
         self.notes.extend(describe_time_order(order));
         if !order.needs_sorting() {
             return Ok(());

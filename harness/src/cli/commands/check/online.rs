@@ -153,7 +153,8 @@ impl<'a> StreamChecker<'a> {
             return Ok(());
         }
         let order = history.time_order();
-        if order == TimeOrder::Intervals || (order.needs_sorting() && !self.args.ignore_time) {
+        let is_in_doubt = order.needs_sorting() || history.validate_line_order().is_err();
+        if order == TimeOrder::Intervals || (is_in_doubt && !self.args.ignore_time) {
             self.is_unordered = true;
             self.limits.output.info(
                 "The times do not confirm the order of the lines, so the check waits for the end \
