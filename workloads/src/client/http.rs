@@ -41,8 +41,9 @@ pub enum HttpMeaning {
     Unspecified,
 }
 
-/// Serializes a request as HTTP/1.1 with `Connection: close`. Adds `Host`, and a `Content-Type`
-/// that fits the body, unless the request has them. Always replaces the headers for framing.
+/// Serializes a request as HTTP/1.1 with `Connection: close`. Adds `Host`, `Accept-Encoding` and a
+/// `Content-Type` that fits the body, unless the request has them. Always replaces the headers for
+/// framing.
 #[must_use]
 pub fn encode_request(request: &Body, host: &str) -> String {
     const FRAMING_HEADERS: [&str; 3] = ["connection", "content-length", "transfer-encoding"];
@@ -64,6 +65,10 @@ pub fn encode_request(request: &Body, host: &str) -> String {
     if !has_header("host") {
         // Writing to a `String` cannot fail.
         let _ = write!(text, "Host: {host}\r\n");
+    }
+    if !has_header("accept-encoding") {
+        // Without this header, a server may choose any coding.
+        text += "Accept-Encoding: identity\r\n";
     }
     for (name, value) in headers() {
         if !FRAMING_HEADERS.contains(&name.to_ascii_lowercase().as_str()) {
@@ -110,6 +115,7 @@ pub fn decode_response(status: u16, headers: &[(String, String)], body: &[u8]) -
     for (name, value) in headers {
         header_fields.insert(name.to_lowercase(), value.trim().into());
     }
+    let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
     let content: Value = match serde_json::from_slice(body) {
         Ok(json) => json,
         Err(_) => String::from_utf8_lossy(body).trim().into(),
@@ -224,7 +230,8 @@ mod tests {
         let request = json!({"method": "POST", "path": "/kv/a b", "body": {"value": 1}});
         assert_eq!(
             encode(&request),
-            "POST /kv/a%20b HTTP/1.1\r\nHost: 10.0.0.1:80\r\nContent-Type: application/json\r\n\
+            "POST /kv/a%20b HTTP/1.1\r\nHost: 10.0.0.1:80\r\nAccept-Encoding: identity\r\n\
+             Content-Type: application/json\r\n\
              Content-Length: 11\r\nConnection: close\r\n\r\n{\"value\":1}"
         );
     }

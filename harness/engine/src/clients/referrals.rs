@@ -7,7 +7,8 @@
 use core::net::IpAddr;
 
 use checker::history::ErrorCause;
-use http::Uri;
+use http::uri::Authority;
+use oxiri::IriRef;
 use protocol::Body;
 use workloads::http::{HttpMeaning, request_target};
 use workloads::scenario::Layout;
@@ -38,20 +39,38 @@ pub(super) struct Location {
 }
 
 impl Location {
-    /// Resolves the header of a response from `origin`.
-    fn parse(layout: &Layout, origin: Server, response: &Body) -> Option<Self> {
-        let uri: Uri = response["headers"]["location"].as_str()?.parse().ok()?;
-        let path = uri.path_and_query()?.to_string();
-        let server = match (uri.scheme_str(), uri.host()) {
-            (None, None) => origin,
-            (Some("http"), Some(name)) => {
-                let port = uri.port_u16().unwrap_or(DEFAULT_PORT);
-                find_server(layout, origin, name, port)?
+    /// Resolves the header of a response from `origin` to a request for `target`.
+    fn parse(layout: &Layout, origin: Server, target: &str, reference: &str) -> Option<Self> {
+        let (authority, path) = resolve(target, reference)?;
+        let server = match authority {
+            None => origin,
+            Some(authority) => {
+                let port = authority.port_u16().unwrap_or(DEFAULT_PORT);
+                find_server(layout, origin, &authority.host().to_lowercase(), port)?
             }
-            _ => return None,
         };
         Some(Self { server, path })
     }
+}
+
+/// Resolves a reference as RFC 3986 says. Returns its authority, if it has one, and its path and
+/// query. Like other clients, this accepts characters that should have been escaped.
+fn resolve(target: &str, reference: &str) -> Option<(Option<Authority>, String)> {
+    let base = IriRef::parse_unchecked(format!("http://{target}"));
+    let url = base.resolve_unchecked(&IriRef::parse_unchecked(reference));
+    if !url.scheme()?.eq_ignore_ascii_case("http") {
+        return None;
+    }
+
+    let authority = match url.authority()? {
+        "" => None,
+        text => Some(text.parse().ok()?),
+    };
+    let mut path = format!("/{}", url.path().strip_prefix('/').unwrap_or(url.path()));
+    if let Some(query) = url.query() {
+        path += &format!("?{query}");
+    }
+    Some((authority, path))
 }
 
 /// Returns the process that listens on `port` at the host that `origin` calls `name`.
@@ -72,7 +91,11 @@ fn find_server(layout: &Layout, origin: Server, name: &str, port: u16) -> Option
     }
     match ip {
         Some(ip) => on_host(layout.host_at(ip)?),
-        None => on_host(layout.hosts().find(|&host| layout.ids[host] == name)?),
+        None => on_host(
+            layout
+                .hosts()
+                .find(|&host| layout.ids[host].eq_ignore_ascii_case(name))?,
+        ),
     }
 }
 
@@ -102,18 +125,20 @@ impl Clients<'_> {
         };
         let layout = &cx.plan.layout;
         let origin = state.server(layout);
-        let location = Location::parse(layout, origin, response);
+        let target = || request_target(&pending.http_request(self.workload));
+        let location = response["headers"]
+            .get("location")
+            .and_then(|value| Location::parse(layout, origin, &target(), value.as_str()?));
 
         let context = self.generator_context(cx, client);
         let is_referral = match self.generator.http_meaning(context, response) {
             HttpMeaning::Outcome => false,
             HttpMeaning::NotLeader => true,
             HttpMeaning::Unspecified => location.as_ref().is_some_and(|location| {
-                let target = request_target(&pending.http_request(self.workload));
                 rules_out_effect(
                     response["status"].as_u64().unwrap_or_default(),
                     pending.op.is_read_only,
-                    location.path == target && location.server != origin,
+                    location.path == target() && location.server != origin,
                 )
             }),
         };
@@ -188,6 +213,43 @@ impl Clients<'_> {
         if !pending.op.is_read_only && (was_referred || self.leader.is_some()) {
             self.leader = Some(process);
             self.actions.push_back(ClientAction::Leader(host));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn references_are_relative_to_the_request() {
+        for (reference, authority, path) in [
+            ("c", None, "/a/c"),
+            ("../c?x[]=1#part", None, "/c?x[]=1"),
+            ("?v1", None, "/a/b?v1"),
+            ("", None, "/a/b?q"),
+            ("/{c}", None, "/{c}"),
+            ("//n1:81/c", Some("n1:81"), "/c"),
+            ("HTTP://[::1]:81", Some("[::1]:81"), "/"),
+        ] {
+            let authority = authority.map(Authority::from_static);
+            assert_eq!(
+                resolve("/a/b?q", reference),
+                Some((authority, path.to_owned()))
+            );
+        }
+        assert_eq!(resolve("/", "https://n1/"), None);
+    }
+
+    proptest! {
+        #[test]
+        fn any_reference_gives_a_path_or_nothing(
+            target in "[/a.?#:é]{0,8}",
+            reference in "(http:)?[/a.?#:@%é\\[\\] ]{0,12}",
+        ) {
+            prop_assert!(resolve(&target, &reference).is_none_or(|(_, path)| path.starts_with('/')));
         }
     }
 }

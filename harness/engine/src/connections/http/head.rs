@@ -8,6 +8,17 @@ fn header_slots(head: &[u8]) -> Vec<httparse::Header<'_>> {
     vec![httparse::EMPTY_HEADER; line_count]
 }
 
+/// Parses the head of a response as a user agent must, which includes folded fields.
+fn parse_response<'h>(
+    response: &mut httparse::Response<'_, 'h>,
+    head: &'h [u8],
+) -> httparse::Result<usize> {
+    httparse::ParserConfig::default()
+        .allow_obsolete_multiline_headers_in_responses(true)
+        .allow_spaces_after_header_name_in_responses(true)
+        .parse_response(response, head)
+}
+
 pub(super) fn parse_request_head(head: &[u8]) -> ParsedHead {
     let mut headers = header_slots(head);
     let mut request = httparse::Request::new(&mut headers);
@@ -33,7 +44,7 @@ pub(super) fn parse_request_head(head: &[u8]) -> ParsedHead {
 pub(super) fn parse_response_head(head: &[u8], is_head: bool) -> ParsedHead {
     let mut headers = header_slots(head);
     let mut response = httparse::Response::new(&mut headers);
-    response.parse(head).map_err(|_| NotHttpError)?;
+    parse_response(&mut response, head).map_err(|_| NotHttpError)?;
     let Some(status) = response.code else {
         return Ok(None);
     };
@@ -53,13 +64,14 @@ pub(super) fn parse_response_headers(head: &[u8]) -> Vec<(String, String)> {
     let mut headers = header_slots(head);
     let mut response = httparse::Response::new(&mut headers);
     // The head has been parsed successfully before.
-    let _ = response.parse(head);
+    let _ = parse_response(&mut response, head);
     response
         .headers
         .iter()
         .map(|header| {
-            let value = String::from_utf8_lossy(header.value).into_owned();
-            (header.name.to_owned(), value)
+            let value = String::from_utf8_lossy(header.value);
+            let lines = Vec::from_iter(value.lines().map(str::trim));
+            (header.name.to_owned(), lines.join(" "))
         })
         .collect()
 }

@@ -1,6 +1,7 @@
 //! Parses HTTP/1 requests and responses in transit, without delaying them. Other protocols are
 //! ignored.
 
+mod coding;
 mod head;
 #[cfg(test)]
 mod tests;
@@ -45,6 +46,26 @@ impl HttpMessage {
             body_bytes: 0,
             is_compressed: encoding.is_some_and(|name| !name.eq_ignore_ascii_case("identity")),
             end_offset: 0,
+        }
+    }
+
+    /// Replaces a compressed body with its content, if the headers have been kept.
+    fn decompress(&mut self) {
+        let is_coding =
+            |(name, _): &&(String, String)| name.eq_ignore_ascii_case("content-encoding");
+        let codings = Vec::from_iter(
+            self.headers
+                .iter()
+                .filter(is_coding)
+                .map(|(_, value)| &**value),
+        );
+        if !codings.is_empty()
+            && let Some(content) =
+                coding::decode(&self.body, &codings.join(","), MAX_WHOLE_BODY_BYTES)
+        {
+            self.body_bytes = content.len() as u64;
+            self.body = content;
+            self.is_compressed = false;
         }
     }
 
@@ -152,6 +173,7 @@ impl ConnectionParser {
             return None;
         }
         message.end_offset = self.responses.position;
+        message.decompress();
         Some(message)
     }
 }
@@ -282,6 +304,7 @@ impl Parser {
                 && let Some(mut message) = self.message.take()
             {
                 message.end_offset = self.position;
+                message.decompress();
                 return Some(message);
             }
         }
