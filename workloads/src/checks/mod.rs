@@ -3,6 +3,7 @@
 
 mod adapter;
 pub(crate) mod availability;
+mod captures;
 mod coverage;
 mod crash_loops;
 pub(crate) mod custom_model;
@@ -60,6 +61,7 @@ pub struct RunChecks<'a> {
     adapters: Option<adapter::AdapterMonitor>,
     side_channel: Option<PanicGuard<'a, SideChannelResult>>,
     deadline: RecoveryDeadline,
+    captures: captures::Captures,
     stats: StatsCollector,
     options: RunOptions,
     /// The name of the corresponding Maelstrom workload, if there is one.
@@ -157,6 +159,7 @@ impl<'a> RunChecks<'a> {
             deadline: RecoveryDeadline::new(options),
             has_reduced_load: false,
             decisive_messages: None,
+            captures: captures::Captures::new(workload),
             was_cut_short: false,
             is_final_phase: false,
             stats: StatsCollector::default(),
@@ -368,6 +371,7 @@ impl<'a> RunChecks<'a> {
             checks.retain(|check| !check.is_untested);
         }
         self.scenario.explain(&mut checks);
+        self.captures.apply(&mut checks, &stats);
         RunReport {
             checks,
             stats,

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use protocol::RawValue;
+
 use super::message::RawFields;
 use super::rule::{MessagePattern, Rule, RuleCondition};
 use crate::options::similar_names;
@@ -19,11 +21,19 @@ pub(super) struct FieldCoverage<'a> {
     unseen: Vec<UnseenField<'a>>,
 }
 
+/// One step from a value to the values inside it.
+#[derive(Clone, Copy)]
+enum Parent<'a> {
+    Field(&'a str),
+    /// Any element of a list, or any value of an object whose key is a variable.
+    Any,
+}
+
 struct UnseenField<'a> {
     /// The type of the messages that should have the field, or `None` for all types.
     kind: Option<&'a str>,
-    /// The names of the objects that contain the field, outermost first.
-    parents: Vec<&'a str>,
+    /// The way to the objects that contain the field, outermost first.
+    parents: Vec<Parent<'a>>,
     name: &'a str,
     /// The fields that those messages had in its place.
     others: BTreeSet<String>,
@@ -47,7 +57,10 @@ impl<'a> FieldCoverage<'a> {
         coverage
     }
 
-    fn add_fields(&mut self, pattern: &'a Pattern, kind: Option<&'a str>, parents: &[&'a str]) {
+    fn add_fields(&mut self, pattern: &'a Pattern, kind: Option<&'a str>, parents: &[Parent<'a>]) {
+        for part in pattern.unnamed_parts() {
+            self.add_fields(part, kind, &[parents, &[Parent::Any]].concat());
+        }
         for (name, value) in pattern.fields() {
             match (parents, name) {
                 ([], "type" | "src" | "dest") => {}
@@ -66,7 +79,7 @@ impl<'a> FieldCoverage<'a> {
                         has_occurred: false,
                         near_miss: None,
                     });
-                    self.add_fields(value, kind, &[parents, &[name]].concat());
+                    self.add_fields(value, kind, &[parents, &[Parent::Field(name)]].concat());
                 }
             }
         }
@@ -87,7 +100,7 @@ impl<'a> FieldCoverage<'a> {
     pub(super) fn describe_gap(&self) -> Option<String> {
         let field = self.unseen.iter().find(|field| field.is_suspicious())?;
         let kind = field.kind.unwrap_or("message");
-        let path = [&field.parents[..], &[field.name]].concat().join(".");
+        let path = field.path();
         if let Some(near_miss) = &field.near_miss {
             return Some(format!("Not tested: no {kind} had `{path}` {near_miss}"));
         }
@@ -104,6 +117,31 @@ impl<'a> FieldCoverage<'a> {
 }
 
 impl UnseenField<'_> {
+    /// Returns the names that lead to the field, as in `items[].count`.
+    fn path(&self) -> String {
+        let mut path = String::new();
+        for parent in self.parents.iter().chain([&Parent::Field(self.name)]) {
+            match parent {
+                Parent::Field(name) if path.is_empty() => path += name,
+                Parent::Field(name) => path += &format!(".{name}"),
+                Parent::Any => path += "[]",
+            }
+        }
+        path
+    }
+
+    /// Returns whether the field is in `value`, which is `depth` levels below the message.
+    fn find_in_value(&mut self, value: &RawValue, depth: usize) -> bool {
+        if let Some(Parent::Any) = self.parents.get(depth)
+            && let Ok(elements) = serde_json::from_str::<Vec<&RawValue>>(value.get())
+        {
+            return elements
+                .iter()
+                .any(|inner| self.find_in_value(inner, depth + 1));
+        }
+        self.find_in(&RawFields::from_body(value), depth)
+    }
+
     /// Returns whether the field had a similar value, or messages had only other fields.
     fn is_suspicious(&self) -> bool {
         self.near_miss.is_some() || (!self.has_occurred && !self.others.is_empty())
@@ -112,11 +150,17 @@ impl UnseenField<'_> {
     /// Returns whether the field is in `object`, which is `depth` levels below the message. If not,
     /// records the other fields.
     fn find_in(&mut self, object: &RawFields<'_>, depth: usize) -> bool {
-        if let Some(parent) = self.parents.get(depth) {
-            let Some(inner) = object.get_raw(parent) else {
-                return false;
-            };
-            return self.find_in(&RawFields::from_body(inner), depth + 1);
+        match self.parents.get(depth) {
+            Some(Parent::Field(name)) => {
+                let inner = object.get_raw(name);
+                return inner.is_some_and(|inner| self.find_in_value(inner, depth + 1));
+            }
+            Some(Parent::Any) => {
+                return object
+                    .raw_values()
+                    .any(|inner| self.find_in_value(inner, depth + 1));
+            }
+            None => {}
         }
 
         if let Some(actual) = object.get(self.name) {

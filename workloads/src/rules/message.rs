@@ -95,6 +95,11 @@ impl<'a> RawFields<'a> {
             .map(|(CowStr(name), json)| (name.as_ref(), json.get()))
     }
 
+    /// Returns the value of each field.
+    pub(super) fn raw_values(&self) -> impl Iterator<Item = &'a RawValue> {
+        self.0.iter().map(|(_, json)| *json)
+    }
+
     /// Returns the raw JSON of a field. If the name occurs more than once, the last value wins.
     pub(crate) fn get(&self, name: &str) -> Option<&'a str> {
         self.get_raw(name).map(RawValue::get)

@@ -7,6 +7,7 @@
 //!   documentation.
 //! - `clients` invokes the operations, and `replies` interprets the responses.
 
+pub(crate) mod captures;
 mod clients;
 mod definition;
 mod examples;

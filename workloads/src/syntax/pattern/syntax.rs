@@ -267,6 +267,19 @@ impl Pattern {
             .filter_map(|(name, value)| Some((name.as_str()?, value)))
     }
 
+    /// Returns the elements of a list, or the values of an object whose keys are not literals.
+    pub(crate) fn unnamed_parts(&self) -> Vec<&Self> {
+        match self {
+            Self::Element(item) => vec![item],
+            Self::List { items, .. } => items.iter().collect(),
+            Self::Map(fields) => {
+                let unnamed = fields.iter().filter(|(name, _)| name.as_str().is_none());
+                unnamed.map(|(_, value)| value).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
     /// Returns the pattern of the field called `name`.
     pub(crate) fn field(&self, name: &str) -> Option<&Self> {
         let (_, field) = self.fields().find(|(other, _)| *other == name)?;
