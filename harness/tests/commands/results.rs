@@ -216,3 +216,19 @@ fn headline_counts_skipped_tests_and_the_report_says_why() {
         assert!(report.contains(": offline."), "{report}");
     }
 }
+
+#[test]
+fn expected_failure_of_node_passes() {
+    let env = require!(TestEnv::new());
+    // The report of `node --test` from version 26, which not every machine has.
+    env.write(
+        "report.txt",
+        "✔ adds (0.8ms)\n✔ is exact (1.0ms) # EXPECTED FAILURE\nℹ tests 2\nℹ pass 2\nℹ skipped 0\n",
+    );
+    env.assert_prints(
+        "splitbrain test --junit out.xml -- cat report.txt",
+        0,
+        "2 tests passed",
+    );
+    assert!(!env.stdout("cat out.xml").contains("<skipped"));
+}

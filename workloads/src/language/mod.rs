@@ -185,7 +185,12 @@ fn has_command(commands: &[&str], name: &str) -> bool {
         .any(|command| without_version(command) == name)
 }
 
+/// Removes a version, which may end with the letters of a build, as in `python3.14t`.
 fn without_version(name: &str) -> &str {
+    let without_build = name.trim_end_matches(|character: char| character.is_ascii_lowercase());
+    let has_build = without_build.contains('.')
+        && without_build.ends_with(|character: char| character.is_ascii_digit());
+    let name = if has_build { without_build } else { name };
     name.trim_end_matches(|character| matches!(character, '0'..='9' | '.' | '-'))
 }
 
@@ -214,6 +219,7 @@ mod tests {
             ("nodejs", Language::JavaScript),
             ("pypy3", Language::Python),
             ("python3.12", Language::Python),
+            ("python3.14t", Language::Python),
         ] {
             assert_eq!(Language::from_interpreter(name), Some(language));
             assert_eq!(Language::from_word(name), Some(language));

@@ -27,11 +27,14 @@ pub(crate) fn extra_arguments(program: &Path, env: &[Vec<u8>]) -> Vec<Vec<u8>> {
     }
 }
 
-/// Recognizes an interpreter by the name of its executable, which may end with a version.
+/// Recognizes an interpreter by the name of its executable, which may go on with a version, as in
+/// `python3.14t`.
 pub(crate) fn from_name(program: &Path) -> Runtime {
     let name = program.file_name().unwrap_or_default().to_string_lossy();
-    let is_version_part = |character: char| character.is_ascii_digit() || character == '.';
-    match name.trim_end_matches(is_version_part) {
+    let version_start = name.find(|character: char| character.is_ascii_digit());
+    let (stem, version) = name.split_at(version_start.unwrap_or(name.len()));
+    // `python3-config` is another program.
+    match if version.contains('-') { "" } else { stem } {
         "python" => Runtime::Python,
         "java" => Runtime::Java,
         // Users call their own programs `node` too.

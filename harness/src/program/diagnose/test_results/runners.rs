@@ -156,7 +156,7 @@ pub(super) const RUNNERS: &[Runner] = &[
     // TAP. Node.js also reports a suite of skipped tests as `ok`, and node-tap appends a time.
     Runner {
         summaries: &[r"1\.\.\d+(?: #.*)?", r"ok \d.*# (?i:skip).*"],
-        passed_tests: &[r"ok \d+(?: [^#\n]*)?(?:# time=.*)?"],
+        passed_tests: &[r"ok \d+(?: [^#\n]*)?(?:# (?:time=|EXPECTED FAILURE).*)?"],
         failures: &[
             r"not ok \d+(?: [^#\n]*)?(?:# time=.*)?\n(?s:.*\n)?1\.\.\d+",
             r"1\.\.\d+\n(?s:.*\n)?not ok \d+(?: [^#\n]*)?",
@@ -171,7 +171,7 @@ pub(super) const RUNNERS: &[Runner] = &[
             markers: &["ok 1"],
             header: concat!(
                 r"^ *(?<status>ok|not ok) \d+ (- )?(?<name>.+?)",
-                r"(?: # time=.*|(?<skip> # (?i:skip|todo)[^ \n]*(?<reason>.*)))?$"
+                r"(?: # (?:time=|EXPECTED FAILURE).*|(?<skip> # (?i:skip|todo)[^ \n]*(?<reason>.*)))?$"
             ),
             file: Some(r"^ +location: '(?:.*/)?(?<unit>[^:\n]+):"),
             location: r"(?<at>[^ (\n]+:\d+):\d+\)?$",
@@ -262,14 +262,15 @@ pub(super) const RUNNERS: &[Runner] = &[
             Format {
                 markers: &["\ntest at "],
                 header: r"(?x)^(?:test\ at\ (?<unit>[^:\n]+):.*\n✖|\ *(?<status>[✔﹣]))
-                    \ (?<name>.*?)\ \([0-9.]+ms\)(?<skip>\ \#\ ?(?:SKIP|TODO)?(?<reason>.*))?$",
+                    \ (?<name>.*?)\ \([0-9.]+ms\)
+                    (?:\ \#\ EXPECTED\ FAILURE|(?<skip>\ \#\ ?(?:SKIP|TODO)?(?<reason>.*)))?$",
                 ..JEST
             },
             Format {
                 markers: &["ℹ tests "],
                 header: concat!(
                     r"^ *(?<status>[✔✖﹣]) (?<name>.*?) \([0-9.]+ms\)",
-                    r"(?<skip> # ?(?:SKIP|TODO)?(?<reason>.*))?$"
+                    r"(?: # EXPECTED FAILURE|(?<skip> # ?(?:SKIP|TODO)?(?<reason>.*)))?$"
                 ),
                 ..JEST
             },
