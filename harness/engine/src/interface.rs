@@ -37,6 +37,8 @@ pub enum Input<'a> {
     FileEvent(usize, &'a str, TimeNs),
     /// Exploration has suspended a thread of a node for this long.
     Stall(usize, TimeNs),
+    /// A thread of a node is late by this much, as on a busy machine.
+    Late(usize, TimeNs),
     /// Under exploration, a timer has woken one of several threads of a node.
     Wakeup(usize),
     /// The changes that [`Output::LosePower`] undid.

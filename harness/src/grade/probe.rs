@@ -69,18 +69,7 @@ impl Prober {
                 ..program.clone()
             },
             seed: Seed(1),
-            options: RunOptions {
-                workload: workload.options.workload.clone(),
-                workload_text: workload.options.workload_text.clone(),
-                node_count: 1,
-                concurrency: Concurrency::PerNode(2),
-                rate: 30.0,
-                time_limit: 1.0,
-                timeout: 1000,
-                recovery: 2.0,
-                lenient: true,
-                ..RunOptions::default()
-            },
+            options: probe_options(workload),
             location: RunLocation::Exact(dir.path().join("run")),
             verify: false,
             harmless_refusals: Vec::new(),
@@ -136,6 +125,21 @@ impl Prober {
                 .map(|node| node.stderr_tail.clone())
                 .unwrap_or_default(),
         })
+    }
+}
+
+fn probe_options(workload: &Workload) -> RunOptions {
+    RunOptions {
+        workload: workload.options.workload.clone(),
+        workload_text: workload.options.workload_text.clone(),
+        node_count: 1,
+        concurrency: Concurrency::PerNode(2),
+        rate: 30.0,
+        time_limit: 1.0,
+        timeout: 1000,
+        recovery: 2.0,
+        lenient: true,
+        ..RunOptions::default()
     }
 }
 

@@ -6,8 +6,9 @@ use std::time::Instant;
 use checker::report::{AnomalyKind, Verdict};
 use results::document::{ItemResult, UncaughtError, VerdictDocument};
 use workloads::campaign::Timing;
+use workloads::options::LatencyDist;
 use workloads::random::Seed;
-use workloads::suite::{Item, RunItem, built_in};
+use workloads::suite::{Item, RunItem, built_in, repeats_maelstrom};
 use workloads::{RunOptions, resolve_scenario};
 
 use super::{Grader, layout, points};
@@ -57,7 +58,9 @@ impl Grader<'_> {
         let mut fallback = Fallback::default();
         self.time_ahead_s = 0.0;
         for request in requests {
-            let result = self.run_until_tested(request, &mut fallback).await;
+            let result = self
+                .run_at_both_latencies(request, run_item, &mut fallback)
+                .await;
             // A submission can put a link or a file in the way of the scenario's own files.
             if let Err(error @ RunError::Install(InstallError::Copy { source, .. })) = &result
                 && source.kind() != ErrorKind::StorageFull
@@ -116,6 +119,9 @@ impl Grader<'_> {
     ) -> Vec<RunRequest> {
         let mut options = timing.apply(&run_item.options, |_| false);
         options.stop_on_violation |= is_all_or_nothing(run_item);
+        if options.lenient && options.latency.is_none() {
+            options.latency_dist = LatencyDist::Uniform;
+        }
 
         let dir = self.request.dir.join(&item.id);
         let seeds = run_item.seeds.expand(self.request.seed);
@@ -149,6 +155,39 @@ impl Grader<'_> {
             self.timing = Some(timing);
         }
         Ok(self.timing.unwrap_or_default())
+    }
+
+    /// Executes a run with the usual latency. If it stands in for a test of Maelstrom, it must then
+    /// pass without latency too. Each finds bugs that the other misses.
+    async fn run_at_both_latencies(
+        &mut self,
+        request: RunRequest,
+        item: &RunItem,
+        fallback: &mut Fallback,
+    ) -> Result<VerdictDocument, RunError> {
+        let options = &request.options;
+        let is_repeated = (options.lenient || repeats_maelstrom(&self.request.suite.name))
+            && options.latency.is_none()
+            && options.explore.is_none()
+            && item.expect == Verdict::Valid
+            && resolve_scenario(options).is_ok_and(|scenario| scenario.is_from_maelstrom());
+        if !is_repeated {
+            return self.run_until_tested(request, fallback).await;
+        }
+
+        let mut without_latency = request.clone();
+        without_latency.options.latency = Some(0.0);
+        without_latency.options.latency_dist = LatencyDist::Constant;
+        if let Some(document) = self.reuse(&without_latency) {
+            return Ok(document);
+        }
+
+        let first = self.run_until_tested(request, fallback).await?;
+        if first.verdict != Verdict::Valid || first.stats.messages.servers == 0 {
+            return Ok(first);
+        }
+        self.forget(&first);
+        self.run_until_tested(without_latency, fallback).await
     }
 
     /// Executes a run. A built-in suite repeats it for longer if a check had nothing to examine,
@@ -214,12 +253,15 @@ impl Grader<'_> {
         self.run_or_reuse(request).await
     }
 
+    fn reuse(&self, request: &RunRequest) -> Option<VerdictDocument> {
+        let mut runs = self.finished_runs.iter();
+        runs.find_map(|(earlier, run)| reuse_run(earlier, run, request, self.settings))
+    }
+
     /// Executes a run, unless an earlier item has recorded the same events.
     async fn run_or_reuse(&mut self, request: RunRequest) -> Result<VerdictDocument, RunError> {
-        for (earlier_request, earlier) in &self.finished_runs {
-            if let Some(document) = reuse_run(earlier_request, earlier, &request, self.settings) {
-                return Ok(document);
-            }
+        if let Some(document) = self.reuse(&request) {
+            return Ok(document);
         }
 
         #[expect(clippy::disallowed_methods, reason = "wall time is reported")]

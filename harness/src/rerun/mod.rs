@@ -119,10 +119,7 @@ impl Task for Rerun {
         let clock = ClockMode::Virtual;
         let Self { plan, program } = &self;
         let result = executor.block_on(async |stop, settings| {
-            let probes = &mut Probes {
-                is_trial: true,
-                ..Probes::default()
-            };
+            let probes = &mut Probes::for_trial();
             let planned = run::PlannedRun {
                 plan,
                 program,

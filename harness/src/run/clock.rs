@@ -74,6 +74,7 @@ pub(super) fn select_clock(
     let mut settings = Settings {
         seed: plan.environment_seed().stream("entropy").next_u64(),
         schedule: thread_schedule(plan),
+        late_work_seed: plan.has_late_work().then(|| schedule_seed(plan)),
         switches: plan.switches.clone(),
         stall_budget_ns: Some(plan.stall_budget_ns()),
         max_stall_ns: plan.options.max_stall.map(|ms| u64::from(ms) * 1_000_000),
@@ -106,10 +107,14 @@ fn thread_schedule(plan: &Plan) -> vtime::SchedulingPolicy {
     match plan.options.explore {
         None => vtime::SchedulingPolicy::Fair,
         Some(yield_one_in) => vtime::SchedulingPolicy::Explore {
-            seed: plan.variation_seed().stream("schedule").next_u64(),
+            seed: schedule_seed(plan),
             yield_one_in,
         },
     }
+}
+
+fn schedule_seed(plan: &Plan) -> u64 {
+    plan.variation_seed().stream("schedule").next_u64()
 }
 
 /// Returns the next full minute, at which everything that exists now is in the past.

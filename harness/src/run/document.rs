@@ -234,7 +234,17 @@ fn select_switches(
         .iter()
         .filter_map(|&index| document.evidence.op(index))
         .collect();
-    SwitchEvidence::select(switches, &ops)
+    if document
+        .options
+        .get("explore")
+        .is_some_and(|period| !period.is_null())
+    {
+        return SwitchEvidence::select(switches, &ops);
+    }
+    // Threads are late in many runs, and seldom to blame.
+    let is_near = |switch: &&ThreadSwitch| ops.iter().any(|op| switch.overlaps(op));
+    let near = Vec::from_iter(switches.iter().filter(is_near).cloned());
+    SwitchEvidence::select(&near, &ops)
 }
 
 /// Builds a verdict document from check results. The fields that describe the workload, program and

@@ -365,11 +365,11 @@ async fn execute(
 
     // The verdict is already written, so these failures are only warnings.
     let warning_count = verdict.warnings.len();
-    if let Some(world) = host.world()
-        && let Err(error) =
-            files::complete_environment(&directory, environment, world, &spec, program)
-    {
-        verdict.warnings.push(error.to_string());
+    if let Some(world) = host.world() {
+        let written = files::complete_environment(&directory, environment, world, &spec, program);
+        verdict
+            .warnings
+            .extend(written.err().map(|e| e.to_string()));
     }
     let is_abridged = !matches!(location, RunLocation::Unabridged(_));
     if let Err(error) = host.close(&staged, is_abridged.then_some(directory.path())) {

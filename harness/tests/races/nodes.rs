@@ -15,7 +15,7 @@ fn shrink_switches(env: &TestEnv, program: &str) -> Value {
         &format!("splitbrain test {IDS} --seed 1 --out run --bin {program}"),
         1,
     );
-    env.assert_prints("splitbrain shrink run", 0, "Thread switches forced by");
+    env.assert_prints("splitbrain shrink run", 0, "Thread switches forced to");
     env.assert_prints("splitbrain replay run-shrunk", 0, "identical");
     env.run_shell("cat run-shrunk/verdict.json").json()["evidence"]["switches"].take()
 }

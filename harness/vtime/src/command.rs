@@ -25,7 +25,10 @@ pub struct Settings {
     pub start_date_ns: u64,
     /// Thread scheduling policy.
     pub schedule: SchedulingPolicy,
-    /// The only switches that exploration may make, as [`crate::Switch::stall_ns`] by
+    /// Under the fair policy, the seed that makes some threads late after another has woken them.
+    /// See [`EventKind::Late`].
+    pub late_work_seed: Option<u64>,
+    /// The only switches that may be made, as [`crate::Switch::stall_ns`] by
     /// [`crate::Switch::id`]. With `None`, the seed chooses them.
     pub switches: Option<BTreeMap<u64, TimeNs>>,
     /// Limit on the sum of all long stalls. See [`EventKind::Stall`]. With `None`, exploration
@@ -67,6 +70,7 @@ impl Default for Settings {
             seed: 0,
             start_date_ns: DEFAULT_DATE_NS,
             schedule: SchedulingPolicy::Fair,
+            late_work_seed: None,
             switches: None,
             stall_budget_ns: None,
             max_stall_ns: None,
@@ -153,6 +157,9 @@ pub enum EventKind {
     DiskFault(DiskHit),
     /// Exploration has suspended one of the node's threads for this long, which is 2 ms or more.
     Stall(TimeNs),
+    /// A thread that another has woken runs only after this time. See
+    /// [`Settings::late_work_seed`].
+    Late(TimeNs),
     /// Under exploration, a timeout has woken one of several threads of a process.
     Wakeup,
     /// The node's initial process exited. The rest of its process tree is killed.

@@ -1,4 +1,4 @@
-//! The thread switches that `--explore` forced in a failed run.
+//! The thread switches that were forced in a failed run.
 
 use std::cmp::Reverse;
 
@@ -13,7 +13,8 @@ const MAX_SWITCHES: usize = 4;
 /// A selection of the switches of a run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SwitchEvidence {
-    /// The number of all switches, up to 20,000.
+    /// The number of all switches, up to 20,000. Without exploration, only those count that were
+    /// during an operation of the anomaly.
     pub total: usize,
     /// The switches that are nearest to the failure, oldest first. They need not be its cause.
     pub shown: Vec<ThreadSwitch>,
@@ -81,7 +82,8 @@ impl SwitchEvidence {
 
 impl ThreadSwitch {
     /// Returns whether the thread was suspended while its node was handling `op`.
-    fn overlaps(&self, op: &EvidenceOp) -> bool {
+    #[must_use]
+    pub fn overlaps(&self, op: &EvidenceOp) -> bool {
         op.node.as_ref() == Some(&self.node)
             && op.time <= self.time + self.duration
             && op.end.as_ref().is_none_or(|end| self.time <= end.time)

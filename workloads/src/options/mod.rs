@@ -305,6 +305,13 @@ impl RunOptions {
             .collect()
     }
 
+    /// Returns whether a lenient run without `latency` has the usual random delays, rather than
+    /// none. Those are uniform.
+    #[must_use]
+    pub fn keeps_default_latency(&self) -> bool {
+        self.lenient && self.latency_dist == LatencyDist::Uniform
+    }
+
     /// Returns whether the check called `name` is enabled, meaning that it is not listed in
     /// `without`.
     #[must_use]

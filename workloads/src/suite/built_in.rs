@@ -68,6 +68,12 @@ pub fn built_in(name: &str) -> Option<&'static BuiltInSuite> {
         .find(|suite| suite.name == name || suite.aliases.contains(&name))
 }
 
+/// Returns whether the built-in suite with this name stands in for Maelstrom's own tests.
+#[must_use]
+pub fn repeats_maelstrom(name: &str) -> bool {
+    matches!(name, "gossip-glomers" | "maelstrom")
+}
+
 #[cfg(test)]
 mod tests {
     use super::super::{Item, ItemKind};

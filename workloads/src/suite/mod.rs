@@ -16,7 +16,7 @@ mod run_item;
 mod tests;
 pub mod transcript;
 
-pub use built_in::{BUILT_IN, BuiltInSuite, built_in};
+pub use built_in::{BUILT_IN, BuiltInSuite, built_in, repeats_maelstrom};
 pub use challenge::{Challenges, PathMatch};
 
 use std::sync::Arc;

@@ -6,18 +6,20 @@
 //! - `field_encoding`: warns about the way in which a response is encoded.
 //! - `http`: the differences of the HTTP transport.
 //! - `referrals`: leads an HTTP request to the node that serves it.
+//! - `late_work`: sends a request while a thread of its node is late.
 //! - `scripted`: the operations of a scenario's `[[request]]` tables.
 //! - `final_ops`: the operations of the final phase.
 
 mod field_encoding;
 mod final_ops;
 mod http;
+mod late_work;
 mod referrals;
 mod requests;
 mod responses;
 mod scripted;
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use checker::history::{Invocation, Operation};
@@ -84,6 +86,8 @@ pub(super) struct Clients<'a> {
     field_flaws: field_encoding::FieldFlaws,
     /// The process that has last served a request as the leader.
     leader: Option<usize>,
+    /// The time until which a thread is late, by its host, unless a request has met it already.
+    late_until_ns: BTreeMap<usize, TimeNs>,
     actions: VecDeque<ClientAction>,
 }
 
@@ -217,6 +221,7 @@ impl<'a> Clients<'a> {
             last_final_failure: None,
             field_flaws: field_encoding::FieldFlaws::default(),
             leader: None,
+            late_until_ns: BTreeMap::new(),
             actions: VecDeque::new(),
         }
     }
@@ -467,6 +472,7 @@ impl<'a> Clients<'a> {
         }
         cx.emit(Event::Complete(Box::new(op)));
         self.schedule_next_op(cx, nodes, client);
+        self.overtake_late_work(cx, client);
     }
 }
 

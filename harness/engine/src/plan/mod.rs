@@ -74,7 +74,7 @@ pub struct Plan {
     pub has_reduced_load: bool,
     /// The number of a nearby schedule, which has the same faults and clients, or 0.
     pub variation: u32,
-    /// The only thread switches that exploration makes in a shrunk run, as the length of each in
+    /// The only thread switches that are forced in a shrunk run, as the length of each in
     /// nanoseconds by its ID.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub switches: Option<BTreeMap<u64, u64>>,
@@ -179,6 +179,9 @@ impl Plan {
         mut options: RunOptions,
     ) -> Result<Self, PlanError> {
         options.nemesis = validate_options(&options)?.random_faults(&options);
+        if resolve_scenario(&options)?.has_latency_of_maelstrom(&options) {
+            options.latency = Some(0.0);
+        }
         let scenario = resolve_scenario(&options)?;
         let round_count = options.rounds.filter(|_| scenario.has_rounds(&options));
         let layout = scenario.layout(&options)?;

@@ -114,12 +114,13 @@ impl Plan {
     #[must_use]
     pub fn with_fair_schedule(&self) -> Self {
         let mut plan = self.clone();
-        plan.options.explore = None;
-        plan.switches = None;
+        if plan.options.explore.take().is_some() {
+            plan.switches = None;
+        }
         plan
     }
 
-    /// Returns a copy in which exploration makes only these switches, given as (ID, length).
+    /// Returns a copy that has only these thread switches, given as (ID, length).
     #[must_use]
     pub fn with_switches(&self, kept: &[(u64, u64)]) -> Self {
         Self {
@@ -140,7 +141,10 @@ impl Plan {
     #[must_use]
     pub fn with_default_latency(&self) -> Self {
         let mut plan = self.with_constant_latency();
-        plan.options.latency = None;
+        // That is already the default of a lenient run.
+        if !(plan.options.lenient && plan.options.latency == Some(0.0)) {
+            plan.options.latency = None;
+        }
         plan
     }
 

@@ -11,6 +11,9 @@ use super::Plan;
 
 const MAX_START_DELAY_NS: u64 = 200_000;
 
+/// A shorter timeout is a limit on the latency, which late threads on a few nodes could exceed.
+const MIN_TIMEOUT_FOR_LATE_WORK_MS: u64 = 500;
+
 const NOMINAL_TEST_LENGTH_S: f64 = 10.0;
 
 impl Plan {
@@ -62,6 +65,17 @@ impl Plan {
             None if self.layout.transport == Some(Transport::Stdio) => 4,
             None => 1,
         }
+    }
+
+    /// Returns whether threads can be late after another has woken them. Exploration has stalls of
+    /// its own, and a run that limits the latency has none.
+    pub fn has_late_work(&self) -> bool {
+        let options = &self.options;
+        let has_requests = self.layout.transport.is_some() && options.rate > 0.0;
+        has_requests
+            && options.explore.is_none()
+            && options.timeout >= MIN_TIMEOUT_FOR_LATE_WORK_MS
+            && self.stall_budget_ns() > 0
     }
 
     /// Returns the limit on the sum of exploration's long stalls. A run has none if it sets limits

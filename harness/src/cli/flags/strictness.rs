@@ -17,7 +17,7 @@ use crate::cli::FatalError;
 #[derive(Debug, Clone, Default, Args, Serialize, Deserialize)]
 pub(crate) struct Strictness {
     /// Warn instead of failing on problems that Maelstrom tolerates. Lines on stdout that are not
-    /// messages are ignored.
+    /// messages are ignored, and the latency defaults to Maelstrom's, which is 0.
     #[arg(long, conflicts_with = "strict")]
     lenient: bool,
 

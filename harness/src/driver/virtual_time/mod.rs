@@ -39,7 +39,7 @@ pub(crate) struct Probes {
     pub(crate) is_trial: bool,
     /// The stacks of the first node that crashed or hung.
     pub(crate) stacks: Option<NodeStacks>,
-    /// The switches that exploration made in a run that failed, oldest first.
+    /// The switches that were forced in a run that failed, oldest first.
     pub(crate) switches: Vec<ThreadSwitch>,
     /// A note about a node that has made the run slow, because it keeps reading the clock.
     pub(crate) clock_loop: Option<String>,
@@ -52,6 +52,14 @@ pub(crate) struct Probes {
 }
 
 impl Probes {
+    /// Returns the instruments of a run whose report will be discarded.
+    pub(crate) fn for_trial() -> Self {
+        Self {
+            is_trial: true,
+            ..Self::default()
+        }
+    }
+
     fn wants_stacks(&self) -> bool {
         !self.is_trial && self.debugger.is_none() && self.stacks.is_none()
     }
@@ -338,6 +346,7 @@ impl Driver<'_, VirtualBackend<'_>> {
             }
             EventKind::DiskFault(hit) => self.step(Input::DiskFault(node, hit)),
             EventKind::Stall(duration_ns) => self.step(Input::Stall(node, duration_ns)),
+            EventKind::Late(lateness_ns) => self.step(Input::Late(node, lateness_ns)),
             EventKind::Wakeup => self.step(Input::Wakeup(node)),
             EventKind::Sync(end_ns) => self.step(Input::Sync(node, end_ns)),
             EventKind::Exited(exit) => {

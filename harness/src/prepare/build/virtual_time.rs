@@ -95,6 +95,7 @@ async fn run_in_world(command: &BuildCommand<'_>, world: &mut World) -> Result<(
                 | EventKind::FileEvent(..)
                 | EventKind::TestRecord(_)
                 | EventKind::Stall(_)
+                | EventKind::Late(_)
                 | EventKind::Wakeup
                 | EventKind::DiskFault(_) => {}
             }

@@ -24,7 +24,7 @@ pub enum ShrinkStep {
     AllFaults,
     /// Removes nodes.
     Nodes,
-    /// Turns exploration off.
+    /// Turns exploration off, or else the lateness of threads.
     FairSchedule,
     /// Keeps only the operations of the anomaly.
     Witness,
@@ -93,10 +93,12 @@ impl ShrinkStep {
             | Self::Operations => size.operations.to_string(),
             Self::FaultDurations => super::size::format_fault_duration(plan),
             Self::Network => super::size::describe_network(plan),
-            Self::FairSchedule | Self::Switches => match plan.options.explore {
-                Some(_) => trace.switches.len().to_string(),
-                None => "fair schedule".to_owned(),
-            },
+            Self::FairSchedule | Self::Switches => {
+                match (plan.options.explore, trace.switches.len()) {
+                    (None, 0) => "fair schedule".to_owned(),
+                    (_, count) => count.to_string(),
+                }
+            }
         }
     }
 }
@@ -137,6 +139,9 @@ impl ShrinkStep {
                 fails(&Plan::without_faults);
             }
             Self::Nodes => shrink_nodes(plan, fails),
+            Self::FairSchedule if plan.options.explore.is_none() && !trace.switches.is_empty() => {
+                fails(&|plan| plan.with_switches(&[]));
+            }
             Self::FairSchedule => {
                 fails(&Plan::with_fair_schedule);
             }
@@ -177,7 +182,7 @@ impl ShrinkStep {
                     fails(edit);
                 }
             }
-            Self::Switches if plan.options.explore.is_none() => {}
+            Self::Switches if plan.options.explore.is_none() && trace.switches.is_empty() => {}
             Self::Switches => shrink_list(&trace.switches, |switches| {
                 fails(&|plan| plan.with_switches(switches))
             }),

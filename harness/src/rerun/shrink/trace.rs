@@ -32,7 +32,7 @@ pub struct IssuedOp {
 pub struct RunTrace {
     /// The operations that were issued in the main phase, in order of invocation.
     pub operations: Vec<IssuedOp>,
-    /// The thread switches of exploration, as (ID, length in nanoseconds).
+    /// The forced thread switches, as (ID, length in nanoseconds).
     pub switches: Vec<(u64, u64)>,
     /// The indices of the planned faults that never started.
     pub idle_faults: BTreeSet<usize>,

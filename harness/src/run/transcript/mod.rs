@@ -109,10 +109,7 @@ pub async fn run_transcript(
         reason: &mut cause,
     };
 
-    let mut probes = Probes {
-        is_trial: true,
-        ..Probes::default()
-    };
+    let mut probes = Probes::for_trial();
     let (nodes, mut outcome) = host.drive(&spec, &mut |_| {}, stop, &mut probes).await?;
 
     let (output, end) = outcome.script.take().expect("the engine ran a transcript");

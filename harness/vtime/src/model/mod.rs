@@ -15,6 +15,7 @@ pub(crate) mod go_heap;
 pub(crate) mod go_monitor;
 pub(crate) mod ids;
 pub(crate) mod interfaces;
+pub(crate) mod late_work;
 pub(crate) mod load;
 pub(crate) mod paths;
 pub(crate) mod poll_backoff;

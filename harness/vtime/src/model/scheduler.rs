@@ -134,7 +134,17 @@ impl<T: Copy + PartialEq> Scheduler<T> {
         let Policy::Explore { seed, .. } = self.policy else {
             return None;
         };
+        Some(self.identify(seed, name, kind, detail))
+    }
 
+    /// Counts an event and returns the hash of its identity.
+    pub(crate) fn identify(
+        &mut self,
+        seed: u64,
+        name: ThreadName,
+        kind: u64,
+        detail: &[u8],
+    ) -> u64 {
         let events = self.events.entry(name.node).or_default();
         let identity = [seed, events.input_count, name.virtual_tid as u64, kind];
         let event = stable_hash(&identity, detail);
@@ -144,7 +154,7 @@ impl<T: Copy + PartialEq> Scheduler<T> {
         }
         let count = events.counts.entry(event).or_default();
         *count += 1;
-        Some(stable_hash(&[event, *count], b""))
+        stable_hash(&[event, *count], b"")
     }
 }
 

@@ -40,11 +40,8 @@ impl World {
             "only one thread runs at a time"
         );
         debug_assert_eq!(self.thread(id).state, ThreadState::Ready);
-        if self.may_stall() {
-            let is_delayed = self.try_delay_wakeup(id);
-            if is_delayed {
-                return;
-            }
+        if self.try_delay_wakeup(id) {
+            return;
         }
 
         self.stats.time_slices += 1;
@@ -53,6 +50,8 @@ impl World {
         self.thread_process_mut(id).page_calls = 0;
 
         let now_ns = self.now_ns;
+        let node = self.node_index(id);
+        self.nodes[node].last_run = Some((id, now_ns));
         let thread = self.thread_mut(id);
         let blocked_at_ns = thread.blocked_at_ns.take();
         if blocked_at_ns.is_some_and(|blocked_ns| blocked_ns < now_ns) {

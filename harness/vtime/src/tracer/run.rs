@@ -111,6 +111,9 @@ impl World {
             for stall_ns in node.long_stalls_ns.drain(..) {
                 emit(EventKind::Stall(stall_ns));
             }
+            if let Some(lateness_ns) = node.lateness_ns.take() {
+                emit(EventKind::Late(lateness_ns));
+            }
             if std::mem::take(&mut node.has_wakeup) {
                 emit(EventKind::Wakeup);
             }

@@ -100,7 +100,7 @@ pub(crate) struct Thread {
     pub(crate) blocked_at_ns: Option<TimeNs>,
     /// The number of the system call in which it last blocked.
     pub(crate) blocked_in: i64,
-    /// Whether exploration has stalled the thread since it last ran.
+    /// Whether the thread has been stalled since it last ran.
     pub(crate) was_stalled: bool,
     /// The latest switch that the hook in Python has made in this thread.
     pub(crate) python_switch: Option<SwitchIndex>,
@@ -428,6 +428,10 @@ pub(crate) struct Node {
     pub(crate) paused: bool,
     /// The lengths of the long stalls that have not been reported yet.
     pub(crate) long_stalls_ns: Vec<TimeNs>,
+    /// The length of an `EventKind::Late` that has not been reported yet.
+    pub(crate) lateness_ns: Option<TimeNs>,
+    /// The thread that has run last, and the global time at which it did.
+    pub(crate) last_run: Option<(ThreadId, TimeNs)>,
     /// Whether an `EventKind::Wakeup` has not been reported yet.
     pub(crate) has_wakeup: bool,
     pub(crate) clock: NodeClock,

@@ -1,4 +1,4 @@
-//! Renders the thread switches that exploration forced.
+//! Renders the thread switches that were forced.
 
 use super::style::Style;
 use super::text::format_paragraph;
@@ -7,11 +7,11 @@ use crate::document::{SwitchEvidence, ThreadKind, ThreadSwitch};
 pub(super) fn render_switches(switches: &SwitchEvidence, style: Style) -> String {
     let SwitchEvidence { total, shown } = switches;
     let title = if shown.len() == *total {
-        "Thread switches forced by --explore:".to_owned()
+        "Thread switches forced to simulate a busy machine:".to_owned()
     } else {
         format!(
-            "{} of {total} thread switches forced by --explore (`splitbrain shrink` finds those \
-             that matter):",
+            "{} of {total} thread switches forced to simulate a busy machine (`splitbrain \
+             shrink` finds those that matter):",
             shown.len()
         )
     };

@@ -153,6 +153,19 @@ impl Scenario {
         }
     }
 
+    /// Returns whether Maelstrom could run this scenario too.
+    #[must_use]
+    pub fn is_from_maelstrom(&self) -> bool {
+        self.transport == Some(Transport::Stdio) && self.workload.is_from_maelstrom()
+    }
+
+    /// Returns whether a run with `options` defaults to the latency of Maelstrom, which is 0.
+    #[must_use]
+    pub fn has_latency_of_maelstrom(&self, options: &RunOptions) -> bool {
+        let is_unset = options.latency.is_none() && !options.keeps_default_latency();
+        options.lenient && is_unset && self.is_from_maelstrom()
+    }
+
     /// Returns whether a run with `options` draws rounds.
     #[must_use]
     pub fn has_rounds(&self, options: &RunOptions) -> bool {
@@ -193,12 +206,17 @@ impl Scenario {
         let reason = match key {
             "loss" | "duplicate" if !has_links => "the run has only one node",
             "latency" if !has_latency => "the run has only one node",
+            "latency_dist" if options.latency.is_none() && options.keeps_default_latency() => {
+                return None;
+            }
             "latency_dist" if options.latency.unwrap_or(0.0) <= 0.0 => "no `latency` is set",
             "nemesis_packets" if options.nemesis.is_empty() => "`nemesis` is not set",
             "nemesis_packets" if self.transport.is_some() || !self.has_phase(TaskPhase::Test) => {
                 "the clients are not your own tests"
             }
-            "max_stall" if options.explore.is_none() => "`explore` is not set",
+            "max_stall" if options.explore.is_none() && self.transport.is_none() => {
+                "`explore` is not set"
+            }
             "service_failure" if !options.services => "the services are turned off",
             "availability" if !options.is_check_enabled(key) => "its check is skipped",
             "time_limit" if !is_timed && options.explore.is_none() => {

@@ -5,8 +5,11 @@
 //!
 //! - `breakpoints`: the synchronization operations in machine code.
 //! - `python`: the points at which CPython can hand over its interpreter lock.
+//!
+//! A run without exploration has only the stalls of `late_work`.
 
 pub(super) mod breakpoints;
+mod late_work;
 pub(super) mod python;
 
 use syscalls::Sysno;
@@ -15,6 +18,7 @@ use super::World;
 use super::state::{ThreadId, ThreadState, TimerKey};
 use crate::command::{SchedulingPolicy, Settings, TimeNs};
 use crate::model::entropy::stable_hash;
+use crate::model::late_work::BusySpells;
 use crate::model::stall_lengths::{LONG_STALL_NS, StallLengths};
 use crate::model::switch_log::{SwitchIndex, SwitchLog};
 use crate::model::timers::Timer;
@@ -26,6 +30,7 @@ const MIN_GOROUTINE_STALL_NS: TimeNs = 50_000;
 /// The state of exploration that all nodes share.
 pub(super) struct Explorer {
     lengths: StallLengths,
+    spells: BusySpells,
     log: SwitchLog,
     pub(super) executables: breakpoints::SiteCache,
 }
@@ -38,6 +43,7 @@ impl Explorer {
         };
         Self {
             lengths: StallLengths::new(seed, settings.stall_budget_ns.unwrap_or(0)),
+            spells: BusySpells::default(),
             log: SwitchLog::default(),
             executables: breakpoints::SiteCache::default(),
         }
@@ -70,7 +76,7 @@ impl World {
         self.explorer.lengths.deadline_ns = deadline_ns;
     }
 
-    /// Returns the last 20,000 switches that exploration has forced, oldest first.
+    /// Returns the last 20,000 switches that have been forced, oldest first.
     #[must_use]
     pub fn switches(&self) -> Vec<Switch> {
         self.explorer.log.to_vec()
@@ -118,20 +124,22 @@ impl World {
             return false;
         }
 
-        let (occasion, point) = if is_new {
-            (Occasion::Wakeup(libc::SYS_clone), SwitchPoint::Start)
+        let (call, point) = if is_new {
+            (libc::SYS_clone, SwitchPoint::Start)
         } else {
-            (
-                Occasion::Wakeup(thread.blocked_in),
-                syscall_point(thread.blocked_in),
-            )
+            (thread.blocked_in, syscall_point(thread.blocked_in))
         };
-        let Some(decision) = self.draw_switch(id, Actor::Thread(id.into()), occasion, &point)
-        else {
-            return false;
+        let stall_ns = if self.may_stall() {
+            let actor = Actor::Thread(id.into());
+            let decision = self.draw_switch(id, actor, Occasion::Wakeup(call), &point);
+            decision.map(|decision| decision.stall_ns)
+        } else {
+            self.draw_lateness(id, call, point)
         };
-        self.stall(id, decision.stall_ns);
-        true
+        if let Some(stall_ns) = stall_ns {
+            self.stall(id, stall_ns);
+        }
+        stall_ns.is_some()
     }
 
     /// Keeps a runnable thread out of the run queue for some time, as a busy machine would.
