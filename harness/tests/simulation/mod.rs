@@ -2,8 +2,14 @@
 //!
 //! - `work`: the virtual time that a busy program takes.
 //! - `waiting`: loops that wait without blocking.
+//! - `background`: threads that are late, and the latency of Maelstrom.
+//! - `servers`: the ports and the responses of servers.
+//! - `patterns`: a workload's patterns that cannot be right.
 //! - `silence`: convergence and message storms after the last request.
 
+mod background;
+mod patterns;
+mod servers;
 mod silence;
 mod waiting;
 mod work;
