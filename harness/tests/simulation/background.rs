@@ -14,7 +14,7 @@ fn write_that_a_background_thread_applies_can_be_missed() {
             "invalid",
         );
     }
-    env.assert_prints("splitbrain replay run", 1, "identical");
+    env.assert_prints("splitbrain replay run", 0, "identical");
     env.assert_prints("splitbrain shrink run", 0, "a thread stalled for");
 
     // A request follows the write at once, even if requests are rare.
@@ -72,10 +72,10 @@ fn lenient_item_must_pass_without_latency_too() {
         points = 10
         kind = "run"
         workload = "broadcast"
-        node_count = 5
-        time_limit = 8
-        rate = 10
-        fault = [{ kind = "partition", at = "2s", for = "5s" }]"#,
+        node_count = 3
+        time_limit = 2
+        rate = 20
+        fault = [{ kind = "isolate", node = "n2", at = "0.5s" }]"#,
     );
     let grade = "splitbrain grade suite.toml --jobs 1 --bin shared_ack.py";
     env.assert_succeeds(grade);

@@ -31,7 +31,7 @@ const LINES: &str = "
 fn parses_events_with_and_without_outer_vector() {
     let expected = [
         "7 write 33 2-5 Ok",
-        r#"8 read null[1,[2],{":a":"b"},2.5,":k","x",true] 7-8 Ok"#,
+        r#"8 read null[1,[2],{":a":"b"},2.5,":k","\\x",true] 7-8 Ok"#,
     ];
     let (history, error) = read_edn(LINES.as_bytes());
     assert_eq!(error, None);

@@ -55,10 +55,17 @@ fn format_event(process: &str, kind: &str, body: &str) -> String {
         Some((steps, time)) => (steps, format!(":commit-ts {time}")),
         None => (body, String::new()),
     };
-    let micro_ops: String = steps
-        .split(',')
-        .map(|step| format!("[:{}]", step.trim()))
-        .collect();
+    let mut micro_ops = String::new();
+    for step in steps.split(',') {
+        let mut words = Vec::from_iter(step.split_whitespace().map(str::to_owned));
+        // A key that is a bare word stands for a string.
+        if let Some(key) = words.get_mut(1)
+            && key.starts_with(char::is_alphabetic)
+        {
+            *key = format!("{key:?}");
+        }
+        micro_ops += &format!("[:{}]", words.join(" "));
+    }
     format!("{{:process {process} :type :{kind} :f :txn :value [{micro_ops}] {fields}}}\n")
 }
 

@@ -1,6 +1,6 @@
 //! Looks up and registers sockets on behalf of system calls.
 
-use hardware::socket::End;
+use hardware::socket::{End, Side};
 
 use super::unix_names::UnixNames;
 use super::{Listener, Mailbox, Network, Protocol, Socket, SocketState};
@@ -31,7 +31,10 @@ impl Network {
         let host = self.host_index(node);
         self.sockets.iter().filter_map(move |(&inode, socket)| {
             socket.bound?;
+            // An accepted socket has its port only as long as its connection.
+            let is_accepted = socket.end.is_some_and(|end| end.side == Side::Server);
             let holds_port = socket.protocol == Protocol::Tcp
+                && (!is_accepted || self.is_connected(socket))
                 && socket.state != SocketState::Listening
                 && self.host_index(socket.node) == host;
             holds_port.then_some((inode, socket.binding(socket.local?)))
