@@ -74,7 +74,7 @@ fn lenient_item_must_pass_without_latency_too() {
         workload = "broadcast"
         node_count = 3
         time_limit = 2
-        rate = 20
+        rate = 50
         fault = [{ kind = "isolate", node = "n2", at = "0.5s" }]"#,
     );
     let grade = "splitbrain grade suite.toml --jobs 1 --bin shared_ack.py";
