@@ -10,7 +10,8 @@ use nix::errno::Errno;
 use nix::sys::epoll::{EpollEvent, EpollFlags, EpollTimeout};
 use nix::sys::socket::{MsgFlags, recv};
 
-use super::{Action, LISTENER_KEY, MAILBOX_KEY, Network, key_to_end};
+use super::hub::{LISTENER_KEY, MAILBOX_KEY, key_to_end};
+use super::{Action, Network};
 use crate::sys::fd::poll_all;
 
 /// Maximum number of reads from one end before the caller gets a chance to throttle it.

@@ -7,7 +7,7 @@
 //! program A ══ Unix socket ══ tracer ── the caller's network ── tracer ══ Unix socket ══ program B
 //! ```
 //!
-//! - A socket is paired with the tracer by connecting it to the *hub*, a private listener. No
+//! - A socket is paired with the tracer by connecting it to the `hub`, a private listener. No
 //!   socket of a program has a name, so nothing else can connect to it.
 //! - A listening socket has one byte to read for each connection that waits to be accepted.
 //! - A connecting socket is filled with a *plug* of unread bytes, so that it is not writable until
@@ -23,6 +23,7 @@
 mod commands;
 mod datagrams;
 mod events;
+mod hub;
 mod loopback;
 mod socket;
 mod tables;
@@ -31,16 +32,11 @@ mod unix_names;
 mod urgent;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::os::fd::AsRawFd;
-use std::os::unix::net::{UnixListener, UnixStream};
-use std::path::{Path, PathBuf};
+use std::os::unix::net::UnixStream;
 
-use hardware::socket::{ConnectionId, End, Side, SocketEvent, Timeouts};
-use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags};
+use hardware::socket::{ConnectionId, End, SocketEvent, Timeouts};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
-use nix::sys::socket::{AddressFamily, Backlog, SockFlag, SockType, UnixAddr, bind, listen};
 
 use super::state::ThreadId;
 use crate::command::{Event, EventKind, TimeNs};
@@ -48,6 +44,7 @@ use crate::host::Host;
 use crate::model::addresses::{Binding, loopback_like, unspecified};
 use crate::model::footprint::{ENTRY_BYTES, Footprint, total_bytes};
 pub(crate) use datagrams::Mailbox;
+use hub::Hub;
 pub(crate) use socket::{Protocol, Socket, SocketState};
 use unix_names::UnixNames;
 
@@ -56,11 +53,6 @@ const FIRST_EPHEMERAL_PORT: u16 = 49_152;
 
 /// The descriptor limit that a world with hosts asks for. Each connection takes two.
 const MAX_OPEN_FILES: u64 = 65_536;
-
-/// The epoll key of all listeners. Keys of connection ends are smaller.
-const LISTENER_KEY: u64 = u64::MAX;
-/// The epoll key of all mailboxes.
-const MAILBOX_KEY: u64 = LISTENER_KEY - 1;
 
 /// The most bytes that one read from a socket returns.
 const BUFFER_BYTES: usize = 1 << 16;
@@ -122,49 +114,6 @@ pub(crate) enum Action {
         owner: SocketOwner,
         stream: UnixStream,
     },
-}
-
-struct Hub {
-    stream: HubListener,
-    seqpacket: HubListener,
-    /// Watches the tracer's ends, edge-triggered.
-    epoll: Epoll,
-}
-
-impl Hub {
-    fn new(directory: &Path) -> io::Result<Self> {
-        Ok(Self {
-            stream: HubListener::bind(SockType::Stream, directory.join("tcp"))?,
-            seqpacket: HubListener::bind(SockType::SeqPacket, directory.join("udp"))?,
-            epoll: Epoll::new(EpollCreateFlags::EPOLL_CLOEXEC)?,
-        })
-    }
-
-    fn listener(&self, role: SocketRole) -> &HubListener {
-        match role {
-            SocketRole::End(_) | SocketRole::Listener => &self.stream,
-            SocketRole::Mailbox => &self.seqpacket,
-        }
-    }
-}
-
-/// The hub's listener for one type of socket.
-struct HubListener {
-    socket: UnixListener,
-    path: PathBuf,
-}
-
-impl HubListener {
-    fn bind(kind: SockType, path: PathBuf) -> io::Result<Self> {
-        let flags = SockFlag::SOCK_NONBLOCK | SockFlag::SOCK_CLOEXEC;
-        let socket = nix::sys::socket::socket(AddressFamily::Unix, kind, flags, None)?;
-        bind(socket.as_raw_fd(), &UnixAddr::new(&path)?)?;
-        listen(&socket, Backlog::MAXCONN)?;
-        Ok(Self {
-            socket: socket.into(),
-            path,
-        })
-    }
 }
 
 /// The use of a socket that is paired with the tracer.
@@ -406,38 +355,6 @@ impl Network {
         2 * self.connection_count
     }
 
-    /// Returns the path of the hub, which is created in `directory` on first use. Discards any
-    /// connection to the hub that the tracer did not initiate.
-    pub(crate) fn prepare_hub(
-        &mut self,
-        directory: &Path,
-        role: SocketRole,
-    ) -> io::Result<PathBuf> {
-        let hub = match &mut self.hub {
-            Some(hub) => hub,
-            None => self.hub.insert(Hub::new(directory)?),
-        };
-
-        let listener = hub.listener(role);
-        while listener.socket.accept().is_ok() {}
-        Ok(listener.path.clone())
-    }
-
-    /// Returns the tracer's end of the socket that was just connected to the hub, and watches it.
-    pub(crate) fn accept_from_hub(&self, role: SocketRole) -> io::Result<UnixStream> {
-        let hub = self.hub.as_ref().ok_or(io::ErrorKind::NotConnected)?;
-        let (stream, _) = hub.listener(role).socket.accept()?;
-        let key = match role {
-            SocketRole::End(end) => end_to_key(end),
-            SocketRole::Listener => LISTENER_KEY,
-            SocketRole::Mailbox => MAILBOX_KEY,
-        };
-
-        let flags = EpollFlags::EPOLLIN | EpollFlags::EPOLLRDHUP | EpollFlags::EPOLLET;
-        hub.epoll.add(&stream, EpollEvent::new(flags, key))?;
-        Ok(stream)
-    }
-
     /// Registers the client's end of a connection that is being established.
     pub(crate) fn add_client_end(
         &mut self,
@@ -463,21 +380,6 @@ impl Network {
         self.on_end_removed(&state);
         Some(state)
     }
-}
-
-/// Returns the end that an epoll key stands for.
-fn key_to_end(key: u64) -> End {
-    let connection = key / 2;
-    if key % 2 == Side::Client as u64 {
-        End::client(connection)
-    } else {
-        End::server(connection)
-    }
-}
-
-/// Returns the epoll key of an end.
-fn end_to_key(end: End) -> u64 {
-    2 * end.connection + end.side as u64
 }
 
 impl Footprint for Network {
