@@ -216,7 +216,7 @@ fn unknown_field_that_may_be_the_time_must_agree_with_the_lines() {
 #[test]
 fn edn_is_read_as_its_specification_says() {
     assert_cases(
-        "tags.edn --model register | 1 | my/err
+        "tags.edn --model register | 1 | Unexpected value
         namespaced-map.edn --model register | 0 | PASS
         long-names.edn --model rw-register | 0 | PASS
         long-names.edn | 0 | PASS",

@@ -7,8 +7,8 @@ use workloads::fault::Fault;
 
 use super::{TRANSPORTS, check_cells, product, set_up};
 
-/// Runs the scenario without its fault.
-const CONTROL: &str = "test s.toml --seed 1 --nemesis=";
+/// Runs the scenario without its fault, and without late threads, which also expose `hasty`.
+const CONTROL: &str = "test s.toml --seed 1 --nemesis= --option max_stall=1";
 
 /// The arguments of each command. They may use `run`, the first run of `s.toml` that fails, or else
 /// the last one.

@@ -44,7 +44,8 @@ fn client_reads_every_legal_response() {
     }
 
     env.assert_succeeds(
-        "sed 's/method =/headers = { Accept-Encoding = \"gzip\" }, &/' http-counter.toml > gzip.toml",
+        "sed 's/method =/headers = { Accept-Encoding = \"gzip\" }, &/' \
+         http-counter.toml > gzip.toml",
     );
     assert_verdict(&env, &format!("{test} gzip.toml -- gzip"), "valid");
 }

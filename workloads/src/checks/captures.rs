@@ -4,8 +4,8 @@ use checker::Verdict;
 use checker::report::{CheckCategory, CheckResult};
 
 use super::Stats;
-use crate::Workload;
 use crate::client::operations::captures::WrongCapture;
+use crate::workload::Workload;
 
 /// The mistakes in the patterns of a workload.
 pub(super) struct Captures(Vec<WrongCapture>);

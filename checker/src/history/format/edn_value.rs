@@ -2,7 +2,8 @@
 //!
 //! Lists and vectors become arrays, sets become sorted arrays, and maps become objects. Keywords
 //! become strings that start with a colon, symbols with an apostrophe, and characters with a
-//! backslash. Ratios and `##NaN` become strings, and a tagged element an object with its tag as key.
+//! backslash. Ratios and `##NaN` become strings, and a tagged element an object with the tag as
+//! its key.
 
 use std::borrow::Cow;
 
@@ -81,7 +82,9 @@ impl<'a> Lexer<'a> {
         max_depth: u8,
     ) -> Result<Token<'a>> {
         let first = self.next()?;
-        if let (Some(namespace), Lexeme::Open(b'{')) = (tag.strip_prefix("#:"), first) {
+        if let Some(namespace) = tag.strip_prefix("#:")
+            && first == Lexeme::Open(b'{')
+        {
             return self.push_namespaced_map(namespace, tokens, max_depth);
         }
 

@@ -249,7 +249,8 @@ mod tests {
             target in "[/a.?#:é]{0,8}",
             reference in "(http:)?[/a.?#:@%é\\[\\] ]{0,12}",
         ) {
-            prop_assert!(resolve(&target, &reference).is_none_or(|(_, path)| path.starts_with('/')));
+            let resolved = resolve(&target, &reference);
+            prop_assert!(resolved.is_none_or(|(_, path)| path.starts_with('/')));
         }
     }
 }

@@ -61,7 +61,8 @@ mod tests {
     #[test]
     fn delays_of_a_chain_of_threads_do_not_add_up() {
         let mut spells = BusySpells::default();
-        let (mut now_ns, mut total_ns) = (0, 0);
+        let mut now_ns = 0;
+        let mut total_ns = 0;
         while now_ns < 2 * DEADLINE_NS {
             let start_ns = now_ns;
             for hop in 0..20 {

@@ -171,7 +171,8 @@ pub(super) const RUNNERS: &[Runner] = &[
             markers: &["ok 1"],
             header: concat!(
                 r"^ *(?<status>ok|not ok) \d+ (- )?(?<name>.+?)",
-                r"(?: # (?:time=|EXPECTED FAILURE).*|(?<skip> # (?i:skip|todo)[^ \n]*(?<reason>.*)))?$"
+                r"(?: # (?:time=|EXPECTED FAILURE).*|",
+                r"(?<skip> # (?i:skip|todo)[^ \n]*(?<reason>.*)))?$"
             ),
             file: Some(r"^ +location: '(?:.*/)?(?<unit>[^:\n]+):"),
             location: r"(?<at>[^ (\n]+:\d+):\d+\)?$",
