@@ -4,7 +4,7 @@ use checker::Verdict;
 use checker::report::{Anomaly, AnomalyKind};
 use results::VerdictDocument;
 use workloads::event::{NodeEvent, NodeEventKind};
-use workloads::options::Concurrency;
+use workloads::options::{Concurrency, LatencyDist};
 use workloads::random::Seed;
 use workloads::{Event, RunOptions, Workload};
 
@@ -139,6 +139,7 @@ fn probe_options(workload: &Workload) -> RunOptions {
         timeout: 1000,
         recovery: 2.0,
         lenient: true,
+        latency_dist: LatencyDist::Uniform,
         ..RunOptions::default()
     }
 }

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::event::{Event, FaultEvent, MessageEvent, MessageEventKind};
 use crate::fault::Fault;
 use crate::options::duration::Seconds;
-use crate::options::{DEFAULT_NEMESIS_DELAY_MS, NemesisTarget, RunOptions};
+use crate::options::{DEFAULT_NEMESIS_DELAY_MS, LatencyDist, NemesisTarget, RunOptions};
 
 /// The timing that suites and swarm testing are written for. With timeouts of 150 to 300 ms, the
 /// first of two followers starts an election after 200 ms on average.
@@ -190,6 +190,8 @@ impl Calibrator {
             init_timeout: options.init_timeout,
             recovery: 0.0,
             lenient: options.lenient,
+            // A lenient run would otherwise have no latency.
+            latency_dist: LatencyDist::Uniform,
             ..RunOptions::default()
         }
     }
