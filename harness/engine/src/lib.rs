@@ -332,7 +332,7 @@ impl<'a> Engine<'a> {
             Input::File(check, contents) => self.final_checks.on_file(cx, nodes, check, &contents),
             Input::Stall(node, duration_ns) => self.on_stall(node, duration_ns),
             Input::Late(process, lateness_ns) => {
-                self.clients.on_late_work(cx, process, lateness_ns)
+                self.clients.on_late_work(cx, process, lateness_ns);
             }
             Input::Wakeup(node) => self.clients.advance_burst(cx, node),
             Input::Tick => {}

@@ -365,11 +365,9 @@ async fn execute(
 
     // The verdict is already written, so these failures are only warnings.
     let warning_count = verdict.warnings.len();
-    if let Some(world) = host.world() {
-        let written = files::complete_environment(&directory, environment, world, &spec, program);
-        verdict
-            .warnings
-            .extend(written.err().map(|e| e.to_string()));
+    let save = |world| files::complete_environment(&directory, environment, world, &spec, program);
+    if let Some(Err(error)) = host.world().map(save) {
+        verdict.warnings.push(error.to_string());
     }
     let is_abridged = !matches!(location, RunLocation::Unabridged(_));
     if let Err(error) = host.close(&staged, is_abridged.then_some(directory.path())) {

@@ -60,15 +60,16 @@ impl Builder {
         }
     }
 
-    /// Provides `dependencies`, and then runs `command` in real time.
+    /// Provides the dependencies of its `step`, if any, and then runs `command` in real time.
     ///
     /// A failed download matters only if the build fails too, because the project may not need all
     /// that it declares.
     pub(crate) async fn run(
         &self,
         mut command: BuildCommand<'_>,
-        dependencies: Option<&Dependencies>,
+        step: Option<&Step>,
     ) -> Result<(), CommandError> {
+        let dependencies = step.and_then(|step| step.dependencies.as_ref());
         file_modes::close_builds(command.settings)?;
         command.program.is_offline = self.is_offline;
         let downloads_dir = self.work_dir.join(DOWNLOADS_DIR);
@@ -86,7 +87,8 @@ impl Builder {
 
         let java_caches = command.redirect_java_caches();
         let mut opened = BTreeSet::new();
-        let result = real_time::run(&command, Some(&mut opened)).await;
+        let needs_log = step.is_none_or(|step| !step.is_self_contained);
+        let result = real_time::run(&command, needs_log.then_some(&mut opened)).await;
         read_files::record(&self.work_dir, opened, command.settings)?;
         // Files that cannot be deleted only waste space.
         let _ = remove_tree(&java_caches);

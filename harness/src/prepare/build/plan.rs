@@ -28,6 +28,8 @@ pub(crate) struct Step {
     pub(crate) remedy: String,
     /// Whether the build goes on after a failure, because the program may not need this step.
     pub(crate) is_optional: bool,
+    /// Whether it reads no installed files but those of its tools, so that none need a record.
+    pub(crate) is_self_contained: bool,
     /// The step is left out if an earlier one has created any of these.
     pub(crate) skip_if_exists: Vec<PathBuf>,
     /// The seed with which it runs in virtual time, or `None` for real time.
@@ -45,6 +47,7 @@ impl Step {
             tools: Vec::new(),
             remedy: String::new(),
             is_optional: false,
+            is_self_contained: false,
             skip_if_exists: Vec::new(),
             seed: None,
         }
@@ -137,7 +140,7 @@ impl Builder {
                 built.nondeterminism.extend(sources);
                 Ok(())
             }
-            None => self.run(command, step.dependencies.as_ref()).await,
+            None => self.run(command, Some(step)).await,
         }
     }
 

@@ -55,9 +55,14 @@ pub(super) fn go_recipe(target: Target<'_>) -> Recipe {
     let step = target.compiling(Step {
         dependencies: Some(Dependencies::Go(project.root.join(dir))),
         tools: vec!["go"],
+        is_self_contained: !project.files.iter().any(uses_cgo),
         ..target.step(GO_SCRIPT, dir, files, &env)
     });
     executable_recipe(target, vec![step])
+}
+
+fn uses_cgo(file: &SourceFile) -> bool {
+    file.language == Language::Go && file.text.contains("\"C\"")
 }
 
 /// Returns the recipe of a program that `steps` build as `$OUT/node`.
