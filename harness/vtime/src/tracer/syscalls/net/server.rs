@@ -31,10 +31,10 @@ pub(super) fn bind(world: &mut World, call: &Syscall, mut target: Target) -> Net
     if !ip.is_unspecified() && !world.network.is_local(target.node, ip) {
         return Err(libc::EADDRNOTAVAIL);
     }
+    let binding = claim(world, &target, address)?;
     if target.socket.protocol == Protocol::Tcp && address.port() != 0 {
         check_time_wait(world, &target, address)?;
     }
-    let binding = claim(world, &target, address)?;
     target.socket.local = Some(binding.address);
     target.socket.bound = target.socket.local;
     if target.socket.protocol == Protocol::Udp {
