@@ -30,7 +30,7 @@ impl World {
             Some(switches) => *switches.get(&switch_id)?,
             None => self
                 .explorer
-                .spells
+                .late_wakeups
                 .draw(switch_id, node, time_ns, deadline_ns)?,
         };
         let stall_ns = lateness_ns.min(self.settings.max_stall_ns.unwrap_or(TimeNs::MAX));

@@ -18,7 +18,7 @@ use super::World;
 use super::state::{ThreadId, ThreadState, TimerKey};
 use crate::command::{SchedulingPolicy, Settings, TimeNs};
 use crate::model::entropy::stable_hash;
-use crate::model::late_work::BusySpells;
+use crate::model::late_work::LateWakeups;
 use crate::model::stall_lengths::{LONG_STALL_NS, StallLengths};
 use crate::model::switch_log::{SwitchIndex, SwitchLog};
 use crate::model::timers::Timer;
@@ -30,7 +30,7 @@ const MIN_GOROUTINE_STALL_NS: TimeNs = 50_000;
 /// The state of exploration that all nodes share.
 pub(super) struct Explorer {
     lengths: StallLengths,
-    spells: BusySpells,
+    late_wakeups: LateWakeups,
     log: SwitchLog,
     pub(super) executables: breakpoints::SiteCache,
 }
@@ -43,7 +43,7 @@ impl Explorer {
         };
         Self {
             lengths: StallLengths::new(seed, settings.stall_budget_ns.unwrap_or(0)),
-            spells: BusySpells::default(),
+            late_wakeups: LateWakeups::default(),
             log: SwitchLog::default(),
             executables: breakpoints::SiteCache::default(),
         }
