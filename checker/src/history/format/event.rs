@@ -14,6 +14,9 @@ use crate::history::origin::{is_dequeue, means_empty};
 /// The `process` of the events that record faults.
 pub(super) const NEMESIS: &str = r#""nemesis""#;
 
+/// The largest integer that JavaScript represents exactly.
+const MAX_SAFE_INTEGER: u64 = (1 << 53) - 1;
+
 /// A parsed event whose values are not interned yet.
 pub(super) struct ParsedEvent<'a> {
     pub(super) process: Option<FieldValue<'a>>,
@@ -63,9 +66,10 @@ impl Default for ParsedEvent<'_> {
 
 impl ParsedEvent<'_> {
     /// Returns whether this is a completion at the largest time, which is how users of Porcupine
-    /// record a timeout. A signed and an unsigned clock have different limits.
+    /// record a timeout.
     pub(super) fn never_completes(&self) -> bool {
-        self.kind == EventKind::Ok && self.time >= Some(i64::MAX.cast_unsigned())
+        let is_largest = |time| time >= i64::MAX.cast_unsigned() || time == MAX_SAFE_INTEGER;
+        self.kind == EventKind::Ok && self.time.is_some_and(is_largest)
     }
 
     /// Returns whether this is a dequeue that failed for a reason other than an empty queue.
