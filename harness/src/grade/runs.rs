@@ -157,21 +157,14 @@ impl Grader<'_> {
         Ok(self.timing.unwrap_or_default())
     }
 
-    /// Executes a run with the usual latency. If it stands in for a test of Maelstrom, it must then
-    /// pass without latency too. Each finds bugs that the other misses.
+    /// Executes a run with the usual latency, and then without any if [`has_both_latencies`].
     async fn run_at_both_latencies(
         &mut self,
         request: RunRequest,
         item: &RunItem,
         fallback: &mut Fallback,
     ) -> Result<VerdictDocument, RunError> {
-        let options = &request.options;
-        let is_repeated = (options.lenient || repeats_maelstrom(&self.request.suite.name))
-            && options.latency.is_none()
-            && options.explore.is_none()
-            && item.expect == Verdict::Valid
-            && resolve_scenario(options).is_ok_and(|scenario| scenario.is_from_maelstrom());
-        if !is_repeated {
+        if !has_both_latencies(&self.request.suite.name, item) {
             return self.run_until_tested(request, fallback).await;
         }
 
@@ -291,6 +284,17 @@ impl Grader<'_> {
         self.stop.limits.has_looped = false;
         result
     }
+}
+
+/// Returns whether an item of this suite stands in for a test of Maelstrom, and must therefore pass
+/// without latency too. Each latency finds bugs that the other misses.
+pub(super) fn has_both_latencies(suite: &str, item: &RunItem) -> bool {
+    let options = &item.options;
+    (options.lenient || repeats_maelstrom(suite))
+        && options.latency.is_none()
+        && options.explore.is_none()
+        && item.expect == Verdict::Valid
+        && resolve_scenario(options).is_ok_and(|scenario| scenario.is_from_maelstrom())
 }
 
 /// Returns the uncaught error of the run that failed, or else of any run.

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use workloads::suite::ItemKind;
 
+use crate::grade::runs::has_both_latencies;
 use crate::grade::{Deadline, GradeRequest};
 use crate::prepare::{BuildOptions, PrepareError, PrepareErrorKind};
 use crate::supervisor::cancellation::RunLimits;
@@ -37,7 +38,10 @@ impl TimeBudget {
             for item in &request.suite.items {
                 if let ItemKind::Run(run) = &item.kind {
                     let rounds = f64::from(run.options.rounds.unwrap_or(1));
-                    let count = rounds * run.seeds.expand(request.seed).len() as f64;
+                    let mut count = rounds * run.seeds.expand(request.seed).len() as f64;
+                    if has_both_latencies(&request.suite.name, run) {
+                        count *= 2.0;
+                    }
                     let length = Duration::from_secs_f64(count * run.options.time_limit);
                     self.limit = self.limit.saturating_add(length);
                 }
