@@ -7,6 +7,7 @@ pub mod duration;
 mod error;
 mod flags;
 mod keywords;
+mod latency;
 mod range;
 mod source_text;
 mod topology;
@@ -303,13 +304,6 @@ impl RunOptions {
         (0..self.node_count)
             .map(|index| format!("n{index}"))
             .collect()
-    }
-
-    /// Returns whether a lenient run without `latency` has the usual random delays, rather than
-    /// none. Those are uniform.
-    #[must_use]
-    pub fn keeps_default_latency(&self) -> bool {
-        self.lenient && self.latency_dist == LatencyDist::Uniform
     }
 
     /// Returns whether the check called `name` is enabled, meaning that it is not listed in

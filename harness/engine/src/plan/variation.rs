@@ -11,9 +11,6 @@ use super::Plan;
 
 const MAX_START_DELAY_NS: u64 = 200_000;
 
-/// A shorter timeout is a limit on the latency, which late threads on a few nodes could exceed.
-const MIN_TIMEOUT_FOR_LATE_WORK_MS: u64 = 500;
-
 const NOMINAL_TEST_LENGTH_S: f64 = 10.0;
 
 impl Plan {
@@ -67,25 +64,16 @@ impl Plan {
         }
     }
 
-    /// Returns whether threads can be late after another has woken them. Exploration has stalls of
-    /// its own, and a run that limits the latency has none.
+    /// Returns whether threads can be late after another has woken them.
     pub fn has_late_work(&self) -> bool {
-        let options = &self.options;
-        let has_requests = self.layout.transport.is_some() && options.rate > 0.0;
-        has_requests
-            && options.explore.is_none()
-            && options.timeout >= MIN_TIMEOUT_FOR_LATE_WORK_MS
-            && self.stall_budget_ns() > 0
+        self.layout.transport.is_some() && self.options.allows_late_work()
     }
 
     /// Returns the limit on the sum of exploration's long stalls. A run has none if it sets limits
     /// that no pause excuses.
     pub fn stall_budget_ns(&self) -> u64 {
         let options = &self.options;
-        let has_limits = options.availability.is_some()
-            || options.max_latency_median.is_some()
-            || options.max_latency_max.is_some();
-        if has_limits {
+        if options.limits_latency() {
             0
         } else if self.layout.node_count == 0 {
             // The time limit of a test command is only a timeout.

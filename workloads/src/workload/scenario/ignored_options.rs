@@ -203,6 +203,8 @@ impl Scenario {
             || options.has_faults()
             || self.faults.iter().any(|fault| fault.every_s.is_some());
 
+        let has_late_work = self.transport.is_some() && options.allows_late_work();
+
         let reason = match key {
             "loss" | "duplicate" if !has_links => "the run has only one node",
             "latency" if !has_latency => "the run has only one node",
@@ -214,9 +216,7 @@ impl Scenario {
             "nemesis_packets" if self.transport.is_some() || !self.has_phase(TaskPhase::Test) => {
                 "the clients are not your own tests"
             }
-            "max_stall" if options.explore.is_none() && self.transport.is_none() => {
-                "`explore` is not set"
-            }
+            "max_stall" if options.explore.is_none() && !has_late_work => "`explore` is not set",
             "service_failure" if !options.services => "the services are turned off",
             "availability" if !options.is_check_enabled(key) => "its check is skipped",
             "time_limit" if !is_timed && options.explore.is_none() => {
