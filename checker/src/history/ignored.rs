@@ -1,6 +1,5 @@
 //! The fields of a file that no check uses. Tools add fields of their own, so these are no errors.
 
-use super::other_clocks::OtherClocks;
 use crate::formatting::truncate;
 
 /// The number of fields that a report names.
@@ -53,7 +52,6 @@ pub(crate) struct IgnoredFields {
     /// Whether Jepsen or Splitbrain recorded the history. Both log more than a check needs, so
     /// nothing is reported.
     pub(crate) are_expected: bool,
-    pub(super) clocks: OtherClocks,
 }
 
 impl IgnoredFields {

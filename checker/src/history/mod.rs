@@ -99,6 +99,7 @@ pub struct History {
     /// Whether the input lists only completions, so that the real-time order is unknown.
     pub(crate) has_only_completions: bool,
     pub(crate) ignored: ignored::IgnoredFields,
+    other_clocks: other_clocks::OtherClocks,
 }
 
 /// The current and peak number of pending operations.

@@ -113,7 +113,7 @@ impl History {
     ///
     /// Fails if a field may hold the times of the events, and puts them in another order.
     pub fn validate_line_order(&self) -> Result<(), ReadError> {
-        for (name, clock) in &self.ignored.clocks.fields {
+        for (name, clock) in &self.other_clocks.fields {
             if let Some(line) = clock.as_ref().and_then(Clock::contradicting_line) {
                 let name = truncate(name, MAX_NAME_CHARS);
                 return Err(ReadError {

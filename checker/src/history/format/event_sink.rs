@@ -145,8 +145,8 @@ impl EventSink {
         process: Val,
         line: u32,
     ) {
-        let ignored = &mut self.builder.history.ignored;
-        if ignored.are_expected || event.kind == EventKind::Info {
+        let history = &mut self.builder.history;
+        if history.ignored.are_expected || event.kind == EventKind::Info {
             return;
         }
         for extra in &tokens.extras[event.extras.clone()] {
@@ -155,8 +155,8 @@ impl EventSink {
                 other => Reading::from_json(tokens.as_json(other)?),
             };
             let is_call = event.kind == EventKind::Invoke;
-            ignored
-                .clocks
+            history
+                .other_clocks
                 .push(&extra.name, reading, process, is_call, line);
         }
     }
