@@ -7,8 +7,8 @@ use workloads::fault::Fault;
 
 use super::{TRANSPORTS, check_cells, product, set_up};
 
-/// Runs the scenario without its fault, and without late threads, which also expose `hasty`.
-const CONTROL: &str = "test s.toml --seed 1 --nemesis= --option max_stall=1";
+/// Runs the scenario without its fault.
+const CONTROL: &str = "test s.toml --seed 1 --nemesis=";
 
 /// The arguments of each command. They may use `run`, the first run of `s.toml` that fails, or else
 /// the last one.
@@ -135,7 +135,12 @@ fn every_fault_works_with_every_transport() {
         record_run(&env, false)?;
 
         write_scenario(&env, transport, fault, true);
-        expect(&env, CONTROL, (0, "PASS"))?;
+        // A late thread also exposes `hasty`.
+        expect(
+            &env,
+            &format!("{CONTROL} --option max_stall=1"),
+            (0, "PASS"),
+        )?;
         record_run(&env, true)
     });
 }

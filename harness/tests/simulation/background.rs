@@ -47,6 +47,18 @@ fn no_thread_is_late_in_a_run_that_demands_availability() {
 }
 
 #[test]
+fn max_stall_is_refused_where_no_thread_is_late() {
+    let env = require!(set_up(&[]));
+    let test = "splitbrain test later.toml --seed 1 --option max_stall=1";
+    env.assert_prints_with_any_verdict(test, "Scenario later");
+    env.assert_prints(
+        &format!("{test} --availability total"),
+        2,
+        "`explore` is not set",
+    );
+}
+
+#[test]
 fn lenient_run_has_the_latency_of_maelstrom() {
     let env = require!(set_up(&[]));
     let test = "test -w broadcast --time-limit 1 --seed 1 --bin splitbrain";

@@ -15,6 +15,10 @@ fn capture_of_the_wrong_shape_is_unknown() {
 
     env.assert_succeeds("sed -i 's/value[*]/value/' rows-set.toml");
     env.assert_prints(test, 3, "captures one element of a list");
+
+    // The pattern cannot explain that the server refuses every read.
+    env.assert_succeeds("sed -i 's/200 OK/503 Busy/' mini.py");
+    assert_verdict(&env, "test rows.toml --seed 1", "invalid");
 }
 
 #[test]

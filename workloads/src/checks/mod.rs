@@ -209,6 +209,7 @@ impl<'a> RunChecks<'a> {
 
         self.stats.on_event(event, faults);
         self.coverage.on_event(event);
+        self.captures.on_event(event);
         self.disk_effects.on_event(event);
         self.self_reports.on_event(event);
         if let Some(adapters) = &mut self.adapters {
