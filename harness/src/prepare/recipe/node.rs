@@ -175,6 +175,7 @@ fn install_steps(target: Target<'_>, dir: &Path, package: &Value, needs_tools: b
                  install pnpm"
             ),
             is_optional: true,
+            is_self_contained: true,
             ..target.step(PNPM_SCRIPT, lock_dir, Vec::new(), &[])
         });
     }
@@ -182,6 +183,7 @@ fn install_steps(target: Target<'_>, dir: &Path, package: &Value, needs_tools: b
         steps.push(Step {
             dependencies: Some(Dependencies::Npm(project.root.join(dir))),
             is_optional: true,
+            is_self_contained: true,
             skip_if_exists: vec![modules],
             ..npm_step(target, NPM_SCRIPT, dir)
         });

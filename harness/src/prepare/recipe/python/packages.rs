@@ -143,6 +143,7 @@ impl Installation<'_> {
             self.step(INSTALLED_SCRIPT, Vec::new(), "packages"),
             Step {
                 dependencies: Some(dependencies),
+                is_self_contained: true,
                 ..self.step(INSTALL_SCRIPT, Vec::new(), "packages")
             },
             self.step(LINK_SCRIPT, vec![self.target.absolute(base)], "unneeded"),
