@@ -58,6 +58,7 @@ fn reference_node_of_every_workload_passes() {
             .filter_map(|cell| cell[key].as_u64())
             .sum::<u64>()
     };
+    // Fewer than a tenth of the runs may be UNKNOWN, but one always may.
     assert!(
         10 * total("unknown") < total("runs").max(11),
         "{campaign:#}"

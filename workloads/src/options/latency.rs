@@ -1,4 +1,4 @@
-//! What the options of a run imply for delays.
+//! Derives the default latency and the lateness of threads from the options of a run.
 
 use super::{LatencyDist, RunOptions};
 
@@ -6,8 +6,8 @@ use super::{LatencyDist, RunOptions};
 const MIN_TIMEOUT_FOR_LATE_WORK_MS: u64 = 500;
 
 impl RunOptions {
-    /// Returns whether a lenient run without `latency` has the usual random delays, rather than
-    /// none. Those are uniform.
+    /// Returns whether a lenient run without `latency` keeps the usual random delays instead of
+    /// Maelstrom's latency of 0. `--latency-dist uniform` asks for that.
     #[must_use]
     pub fn keeps_default_latency(&self) -> bool {
         self.lenient && self.latency_dist == LatencyDist::Uniform
