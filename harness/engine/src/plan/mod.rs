@@ -9,6 +9,7 @@ mod omitted_ops;
 mod power;
 mod reduce;
 mod rolling;
+mod round_faults;
 mod rounds;
 mod scenario;
 mod script;
