@@ -7,6 +7,7 @@ use protocol::{Expected, Reply, Request, number};
 use serde_json::{Map, Value, json};
 
 use super::bandwidth::MIN_ELEMENTS;
+use super::requests::{broadcast_op, digest_op, sync_op};
 use super::tracker::parse_elements;
 use crate::client::generator::{ClientContext, GeneratedOp, Generator, RunSetup, ScriptError};
 use crate::client::steps::{ClientQueues, StepScheduler};
@@ -402,42 +403,6 @@ fn collision_probes(node: usize) -> VecDeque<FinalOp> {
     ops.push_back(FinalOp::Digest);
     ops.push_back(FinalOp::List);
     ops
-}
-
-fn broadcast_op(number: u64) -> GeneratedOp {
-    GeneratedOp {
-        f: "broadcast".into(),
-        key: None,
-        value: number.into(),
-        request: Request::new("broadcast").with("message", number),
-        reply_kind: "broadcast_ok".into(),
-        is_read_only: false,
-    }
-}
-
-fn digest_op() -> GeneratedOp {
-    GeneratedOp {
-        f: "digest".into(),
-        key: None,
-        value: Value::Null,
-        request: Request::new("digest"),
-        reply_kind: "digest_ok".into(),
-        is_read_only: true,
-    }
-}
-
-fn sync_op(remote_digest: &Value, remote_messages: Option<&BTreeSet<u64>>) -> GeneratedOp {
-    let list = json!(remote_messages);
-    let request = Request::new("digest_sync").with("remote_digest", remote_digest.clone());
-    GeneratedOp {
-        f: "digest_sync".into(),
-        key: None,
-        value: json!({"remote_digest": remote_digest, "remote_messages": list}),
-        request: request.with("remote_messages", list),
-        reply_kind: "digest_sync_ok".into(),
-        // The node may merge the list into its set, so only a missing or empty list is read-only.
-        is_read_only: remote_messages.is_none_or(BTreeSet::is_empty),
-    }
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ mod digest_check;
 mod digests;
 mod elements;
 mod generator;
+mod requests;
 mod sync_check;
 mod tracker;
 

@@ -9,6 +9,7 @@ use serde_json::{Map, Value, json};
 use super::entry::{Entry, Timestamp};
 use super::keys::{Keys, MAIN_PHASE_TIE_KEY_COUNT, TIE_KEY_COUNT};
 use super::pool::EntryPool;
+use super::requests::{merge_op, read_op, write_op};
 use crate::builtin::op_fields::key_str;
 use crate::client::generator::{ClientContext, GeneratedOp, Generator, RunSetup, ScriptError};
 use crate::client::steps::{ClientQueues, StepScheduler};
@@ -432,39 +433,6 @@ fn tie_entry(tie: usize, side: &str, extra_fields: Map<String, Value>) -> Entry 
 
 fn sample_key<'a>(keys: &'a [String], random: &mut RandomStream) -> &'a str {
     random.choose(keys).map_or("", String::as_str)
-}
-
-fn write_op(key: &str, value: &str) -> GeneratedOp {
-    GeneratedOp {
-        f: "write".into(),
-        key: Some(key.into()),
-        value: value.into(),
-        request: Request::new("write").with("key", key).with("value", value),
-        reply_kind: "write_ok".into(),
-        is_read_only: false,
-    }
-}
-
-fn read_op(key: &str) -> GeneratedOp {
-    GeneratedOp {
-        f: "kv_read".into(),
-        key: Some(key.into()),
-        value: Value::Null,
-        request: Request::new("kv_read").with("key", key),
-        reply_kind: "kv_read_ok".into(),
-        is_read_only: true,
-    }
-}
-
-fn merge_op(entries: Map<String, Value>) -> GeneratedOp {
-    GeneratedOp {
-        f: "kv_merge".into(),
-        key: None,
-        value: entries.clone().into(),
-        request: Request::new("kv_merge").with("entries", entries),
-        reply_kind: "kv_merge_ok".into(),
-        is_read_only: false,
-    }
 }
 
 #[cfg(test)]

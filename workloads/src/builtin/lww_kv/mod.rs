@@ -7,6 +7,7 @@ mod keys;
 mod overwrites;
 mod pool;
 mod register;
+mod requests;
 mod ties;
 mod updated;
 mod write_tracker;
