@@ -42,6 +42,7 @@ mod workload;
 
 pub use checks::custom_model::{ModelLaunchError, ModelLauncher, refuse_model};
 pub use checks::side_channel::SIDE_CHANNEL;
+pub use client::conflict::{Conflict, MAX_COMPETITORS};
 pub use client::generator::{
     ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup, ScriptError,
 };

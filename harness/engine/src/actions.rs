@@ -88,7 +88,10 @@ impl Engine<'_> {
         if !self.clients.can_invoke(&self.cx, client) {
             return;
         }
-        let is_deferred = self.defer_to_adapter(client);
+        let is_deferred = self
+            .clients
+            .postpone_scripted_op(&mut self.cx, &self.router, client)
+            || self.defer_to_adapter(client);
         if !is_deferred {
             self.clients.invoke_next(&mut self.cx, &self.nodes, client);
         }

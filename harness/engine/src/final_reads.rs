@@ -19,6 +19,8 @@ use crate::plan::PlannedFault;
 const SILENCE_NS: TimeNs = 10_000 * NS_PER_MS;
 /// The wait if another round follows. Most nodes converge within it, and the others get more time.
 const SHORT_SILENCE_NS: TimeNs = SILENCE_NS / 4;
+/// The largest cluster whose last round has the full wait. Idle gossip grows with the links.
+const MAX_NODES_OF_LONG_SILENCE: usize = 5;
 /// The delay after the first pass. It doubles with every pass.
 const INITIAL_BACKOFF_NS: TimeNs = 100 * NS_PER_MS;
 /// The longest delay between reads that measure the time of a recovery.
@@ -62,7 +64,9 @@ impl Engine<'_> {
     /// Gives the nodes `recovery` seconds from now, and returns the phase that leads to `first`.
     pub(super) fn start_recovery_period(&mut self, first: FinalPass) -> Phase {
         let mut silence_ns = self.silence_ns();
-        if self.cx.milestones.rounds < self.plan.rounds.len() {
+        let is_large = self.plan.options.node_count > MAX_NODES_OF_LONG_SILENCE;
+        let planned_rounds = self.plan.rounds.len();
+        if self.cx.milestones.rounds < planned_rounds || (planned_rounds > 0 && is_large) {
             // That is too short to tell a storm from a backlog.
             silence_ns = silence_ns.min(SHORT_SILENCE_NS);
         } else {

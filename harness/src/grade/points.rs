@@ -3,13 +3,13 @@
 use std::cmp::Reverse;
 
 use checker::Verdict;
-use checker::report::{AnomalyKind, Score};
+use checker::report::{AnomalyKind, CheckCategory, Score};
 use results::VerdictDocument;
 use results::document::{
     DeterminismLevel, GradeDocument, ItemCause, ItemResult, Mismatch, Points, StopReason,
 };
 use workloads::suite::transcript::{TranscriptResult, render_side_by_side};
-use workloads::suite::{Item, ItemKind, Suite, transcript};
+use workloads::suite::{Item, ItemKind, RunItem, Suite, transcript};
 
 use super::GradeRequest;
 use crate::prepare::PrepareError;
@@ -158,11 +158,16 @@ struct RunScore<'a> {
 /// earns the partial credit of its worst run.
 pub(super) fn score_runs(
     item: &Item,
-    expect: Verdict,
+    run_item: &RunItem,
     runs: Vec<Result<VerdictDocument, String>>,
     planned: usize,
 ) -> ItemResult {
-    let Some(worst) = worst_run(&runs, expect) else {
+    let expect = run_item.expect;
+    // The small runs of a search cannot each give every check something to examine.
+    let excuses_gaps = run_item.options.rounds.is_some()
+        && expect == Verdict::Valid
+        && runs.iter().flatten().any(has_examined_workload);
+    let Some(worst) = worst_run(&runs, expect, excuses_gaps) else {
         return unknown_result(item, "no runs were executed".to_owned());
     };
     if worst.verdict == Verdict::Valid && runs.len() < planned {
@@ -185,7 +190,7 @@ pub(super) fn score_runs(
         row.cause = failure_cause(run).into();
     }
 
-    if expect == Verdict::Valid {
+    if expect == Verdict::Valid && worst.verdict != Verdict::Valid {
         let credits = runs.iter().map(|run| match run {
             Ok(run) => partial_credit(item, run),
             Err(_) => 0,
@@ -199,11 +204,27 @@ pub(super) fn score_runs(
     row
 }
 
+/// Returns whether a run has passed, or at least one of the workload's own checks has.
+fn has_examined_workload(run: &VerdictDocument) -> bool {
+    let mut checks = run.checks.iter();
+    run.verdict == Verdict::Valid
+        || checks.any(|check| {
+            check.category == CheckCategory::Workload && check.verdict() == Verdict::Valid
+        })
+}
+
 /// Returns the first run with the worst verdict for its item. Prefers one that has a note.
-fn worst_run(runs: &[Result<VerdictDocument, String>], expect: Verdict) -> Option<RunScore<'_>> {
+fn worst_run(
+    runs: &[Result<VerdictDocument, String>],
+    expect: Verdict,
+    excuses_gaps: bool,
+) -> Option<RunScore<'_>> {
     runs.iter()
         .map(|run| {
-            let (verdict, note) = check_expectation(run, expect);
+            let (verdict, note) = match run {
+                Ok(run) if excuses_gaps && run.is_untested() => (Verdict::Valid, String::new()),
+                _ => check_expectation(run, expect),
+            };
             RunScore {
                 verdict,
                 note,

@@ -20,7 +20,8 @@ use crate::run::{CalibrationError, RunError, RunLocation, RunRequest, calibrate,
 /// brief, and on a busy machine they would end before each kind of request was sent.
 const MIN_REAL_TIME_LIMIT_S: f64 = 2.0;
 
-/// The most rounds of a run in real time, and their longest duration in seconds.
+/// The most runs of a search in real time, their most rounds, and their longest duration in seconds.
+const MAX_REAL_TIME_SEARCHES: usize = 2;
 const MAX_REAL_TIME_ROUNDS: u32 = 2;
 const MAX_REAL_TIME_ROUND_S: f64 = 5.0;
 /// The factor by which a run that tested too little gets longer.
@@ -83,7 +84,7 @@ impl Grader<'_> {
             }
         }
 
-        let mut result = points::score_runs(item, run_item.expect, runs, seed_count);
+        let mut result = points::score_runs(item, run_item, runs, seed_count);
         result.time_s = start_time.elapsed().as_secs_f64() + self.time_ahead_s;
         if let Some(note) = fallback.failure.as_ref().or(fallback.note.as_ref())
             && result.verdict == Verdict::Valid
@@ -117,27 +118,32 @@ impl Grader<'_> {
         program: &Program,
         timing: Timing,
     ) -> Vec<RunRequest> {
-        let mut options = timing.apply(&run_item.options, |_| false);
-        options.stop_on_violation |= is_all_or_nothing(run_item);
-        if options.lenient && options.latency.is_none() {
-            options.latency_dist = LatencyDist::Uniform;
+        let mut runs = run_item.runs(self.request.seed);
+        if !self.request.clock.is_virtual() && run_item.options.rounds.is_some() {
+            runs.truncate(MAX_REAL_TIME_SEARCHES);
         }
 
         let dir = self.request.dir.join(&item.id);
-        let seeds = run_item.seeds.expand(self.request.seed);
-        let to_request = |seed: &Seed| RunRequest {
-            program: program.clone(),
-            seed: *seed,
-            options: options.clone(),
-            location: RunLocation::Exact(match seeds.len() {
-                1 => dir.clone(),
-                _ => dir.join(seed.to_string()),
-            }),
-            verify: self.request.verify,
-            harmless_refusals: Vec::new(),
-            clock: self.request.clock,
+        let to_request = |(seed, options): &(Seed, RunOptions)| {
+            let mut options = timing.apply(options, |_| false);
+            options.stop_on_violation |= is_all_or_nothing(run_item);
+            if options.lenient && options.latency.is_none() {
+                options.latency_dist = LatencyDist::Uniform;
+            }
+            RunRequest {
+                program: program.clone(),
+                seed: *seed,
+                options,
+                location: RunLocation::Exact(match runs.len() {
+                    1 => dir.clone(),
+                    _ => dir.join(seed.to_string()),
+                }),
+                verify: self.request.verify,
+                harmless_refusals: Vec::new(),
+                clock: self.request.clock,
+            }
         };
-        seeds.iter().map(to_request).collect()
+        runs.iter().map(to_request).collect()
     }
 
     /// Returns the timing of the program. It is measured once, if the suite asks for that.
@@ -191,7 +197,8 @@ impl Grader<'_> {
         fallback: &mut Fallback,
     ) -> Result<VerdictDocument, RunError> {
         let first = self.run_with_fallback(request.clone(), fallback).await?;
-        let may_help = first.is_untested() && first.stats.ops.ok > 0;
+        let may_help =
+            first.is_untested() && first.stats.ops.ok > 0 && request.options.rounds.is_none();
         if !may_help || built_in(&self.request.suite.name).is_none() {
             return Ok(first);
         }
@@ -293,6 +300,7 @@ pub(super) fn has_both_latencies(suite: &str, item: &RunItem) -> bool {
     (options.lenient || repeats_maelstrom(suite))
         && options.latency.is_none()
         && options.explore.is_none()
+        && options.rounds.is_none()
         && item.expect == Verdict::Valid
         && resolve_scenario(options).is_ok_and(|scenario| scenario.is_from_maelstrom())
 }

@@ -152,7 +152,9 @@ impl ItemResult {
         if self.verdict == Verdict::Valid {
             return None;
         }
-        self.runs.iter().find(|run| run.verdict != Verdict::Valid)
+        // A search goes on after a run that has tested too little.
+        let failed = self.runs.iter().filter(|run| run.verdict != Verdict::Valid);
+        failed.min_by_key(|run| run.is_untested())
     }
 
     /// Returns the title, or else the id.

@@ -29,6 +29,18 @@ pub fn to_u64(value: &Value) -> Option<u64> {
         .or_else(|| Decimal::parse(number.as_str()).to_u64())
 }
 
+/// Like [`to_u64`], for an integer that may be negative.
+#[must_use]
+pub fn to_i64(value: &Value) -> Option<i64> {
+    let number = value.as_number()?;
+    number.as_i64().or_else(|| {
+        let mut decimal = Decimal::parse(number.as_str());
+        let is_negative = std::mem::take(&mut decimal.negative);
+        let magnitude = i64::try_from(decimal.to_u64()?).ok()?;
+        Some(if is_negative { -magnitude } else { magnitude })
+    })
+}
+
 /// Returns `true` if `value` is a number written with a decimal point or an exponent, such as
 /// `3.0`.
 #[must_use]

@@ -5,7 +5,7 @@
 //! - `controls` adds the known-good and known-bad programs that serve as a self-check.
 //! - `plan` defines the runs, and `deadlines` gives them time to recover.
 //! - `swarm`, `search`, `sweep` and `harsh` draw their options from `calibration` and `profile`.
-//! - `rounds` lets those runs test many endings, if the workload requires convergence.
+//! - `rounds` lets a part of those runs test many endings and conflicts.
 //! - `schedule` decides their order, which does not affect their results.
 
 mod calibration;

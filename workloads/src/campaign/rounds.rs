@@ -1,17 +1,20 @@
-//! Turns the drawn runs of a workload that requires convergence into runs with rounds.
+//! Turns a part of the drawn runs into runs with rounds.
 
 use super::plan::MatrixCell;
 use super::swarm;
 use crate::loader::scenarios::resolve_scenario;
 use crate::options::{NemesisTarget, RunOptions};
-use crate::random::Seed;
+use crate::random::{RandomStream, Seed};
+use crate::workload::scenario::{Cluster, Scenario};
 
 /// The rounds of a run. Starting the nodes costs about as much as five of them.
 const ROUNDS: u32 = 30;
 
-/// The range of the longest round, in seconds, for a program with the nominal timing.
-const MIN_TIME_LIMIT_S: f64 = 5.0;
-const MAX_TIME_LIMIT_S: f64 = 45.0;
+/// The range of the longest round, as a multiple of the usual one.
+const LENGTH_FACTORS: (f64, f64) = (0.25, 1.5);
+
+/// The larger clusters that are tried if a workload states no sizes, and names no node.
+const LARGER_NODE_COUNTS: [usize; 2] = [5, 11];
 
 /// The options that decide the load or the times of faults, which rounds would draw instead.
 const SHAPE_KEYS: [&str; 5] = [
@@ -23,11 +26,14 @@ const SHAPE_KEYS: [&str; 5] = [
 ];
 
 impl MatrixCell {
-    /// Returns `drawn` with rounds, unless they would not help or the user has ruled them out.
+    /// Returns `drawn` with rounds, unless this run keeps its steady load, or the user has ruled
+    /// them out.
     pub(super) fn with_rounds(&self, seed: Seed, drawn: RunOptions) -> RunOptions {
         let scenario = resolve_scenario(&self.options).expect("the campaign has loaded it");
         let random = &mut seed.stream("swarm/rounds");
-        let time_limit = swarm::log_uniform(random, MIN_TIME_LIMIT_S, MAX_TIME_LIMIT_S);
+        let usual_s = scenario.longest_round_s(&drawn);
+        let (min, max) = LENGTH_FACTORS;
+        let time_limit = swarm::log_uniform(random, min * usual_s, max * usual_s);
 
         // A short round may be over before the message that an aimed fault waits for.
         let mut nemesis_target = vec![NemesisTarget::Node];
@@ -47,20 +53,64 @@ impl MatrixCell {
             nemesis_delay: None,
             ..drawn.clone()
         };
+
+        let cluster = Cluster {
+            node_count: self.draw_node_count(scenario, random),
+            draws_clients: true,
+            explores: drawn.explore.is_some(),
+        };
+        let node_count = cluster.node_count.unwrap_or(drawn.node_count);
+        let is_allowed = !SHAPE_KEYS.iter().any(|key| self.is_fixed(key))
+            && scenario.keeps_faults(&shaped, node_count);
+        let shaped = scenario.search_options(&shaped, cluster);
         let shaped = drawn.clone().overriding(&shaped, &|key| self.is_fixed(key));
 
-        // Anomalies of isolation need steady contention, so half of those runs keep their load.
-        let needs_load = scenario.workload.is_transactional() && random.random_ratio(1, 2);
-        // Exploration makes the idle time between rounds expensive.
-        let may_help = drawn.node_count > 1
-            && !drawn.nemesis.is_empty()
-            && drawn.explore.is_none()
-            && !needs_load;
-        let is_allowed = !SHAPE_KEYS.iter().any(|key| self.is_fixed(key));
-        if may_help && is_allowed && scenario.has_rounds(&shaped) {
+        let is_drawn = random.random_bool(share_of_rounds(scenario, &drawn));
+        if is_drawn && is_allowed && scenario.has_rounds(&shaped) {
             scenario.without_ignored_options(&shaped)
         } else {
             drawn
         }
+    }
+
+    /// Draws the number of nodes, unless it must stay. Clusters of three to five find the most.
+    fn draw_node_count(&self, scenario: &Scenario, random: &mut RandomStream) -> Option<usize> {
+        let own = self.options.node_count;
+        let mut counts = match scenario.stated_node_counts() {
+            _ if self.is_fixed("node_count") => return None,
+            Some(counts) => counts.to_vec(),
+            None if own > 1 && scenario.has_anonymous_nodes() => {
+                let larger = LARGER_NODE_COUNTS.into_iter().filter(|&count| count > own);
+                larger.chain([own, own]).collect()
+            }
+            None => return None,
+        };
+        counts.retain(|&count| count > 1 || !self.has_own_faults());
+
+        let first = *random.choose(&counts)?;
+        let second = *random.choose(&counts)?;
+        Some(if (3..=5).contains(&first) {
+            first
+        } else {
+            second
+        })
+    }
+}
+
+/// Returns the probability that a run with these options gets rounds.
+fn share_of_rounds(scenario: &Scenario, drawn: &RunOptions) -> f64 {
+    let workload = &scenario.workload;
+    if drawn.explore.is_some() || workload.is_transactional() {
+        // Races and anomalies of isolation also need steady contention.
+        0.5
+    } else if workload.requires_convergence() {
+        1.0
+    } else if swarm::accepts_any_load(scenario) {
+        // Its other runs draw their load too, and aim their faults at leaders and messages.
+        0.2
+    } else if scenario.has_large_batches(drawn) {
+        0.8
+    } else {
+        0.5
     }
 }

@@ -171,6 +171,7 @@ impl<'a> RunChecks<'a> {
     /// Sets whether the programs are a submission, which fails if it keeps a test from running.
     pub fn set_graded(&mut self, is_graded: bool) {
         self.scenario.is_graded = is_graded;
+        self.coverage.is_graded = is_graded;
     }
 
     /// Tells the checks that shrinking has removed operations or nodes. Call this before any event.

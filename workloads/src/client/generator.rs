@@ -6,6 +6,7 @@ use protocol::{Body, Expected, Reply, Request, error_by_code};
 use serde_json::{Map, Value};
 use smol_str::SmolStr;
 
+use super::conflict::Conflict;
 use super::http::HttpMeaning;
 use crate::options::RunOptions;
 use crate::random::RandomStream;
@@ -168,6 +169,21 @@ pub trait Generator: Send {
     /// Returns a client's next operation in the main phase, or `None` if it has nothing to send
     /// right now.
     fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp>;
+
+    /// Returns a client's operation in `conflict`, in place of [`Generator::next`].
+    fn conflict_op(
+        &mut self,
+        conflict: &Conflict,
+        process: ClientContext,
+        random: &mut RandomStream,
+    ) -> Option<GeneratedOp>;
+
+    /// Returns whether the client in `slot` may have to continue its last operation, as when it
+    /// holds a lock. [`Generator::next`] then does that.
+    fn has_follow_up(&self, slot: usize) -> bool {
+        let _ = slot;
+        false
+    }
 
     /// Returns the operation that sends a request of a script, in place of [`Generator::next`]. The
     /// final phase then examines only the data of the script.

@@ -1,6 +1,9 @@
 //! A rotating pool of keys, as in Elle's generators. Each key is retired after a fixed number of
 //! writes.
 
+use std::collections::BTreeMap;
+
+use super::conflict::{Conflict, MAX_COMPETITORS};
 use crate::options::RunOptions;
 use crate::random::RandomStream;
 
@@ -17,6 +20,8 @@ pub(crate) struct KeyPool {
     slots: Vec<Slot>,
     max_writes: u32,
     next_key: u64,
+    /// The first key of each conflict, by its number.
+    conflict_keys: BTreeMap<u64, u64>,
 }
 
 /// An active key, and its number of writes.
@@ -35,6 +40,7 @@ impl KeyPool {
             slots: keys.map(|key| Slot { key, writes: 0 }).collect(),
             max_writes: options.max_writes_per_key,
             next_key: count,
+            conflict_keys: BTreeMap::new(),
         }
     }
 
@@ -47,6 +53,30 @@ impl KeyPool {
     /// Returns the number of active keys.
     pub(crate) fn key_count(&self) -> u64 {
         self.slots.len() as u64
+    }
+
+    /// Returns whether clients may still write `key`, once the current conflicts are over.
+    pub(crate) fn is_active(&self, key: u64) -> bool {
+        self.slots.iter().any(|slot| slot.key == key)
+    }
+
+    /// Returns the keys that only `conflict` uses, or `None` if its competitors would write a key
+    /// too often.
+    pub(crate) fn conflict_keys<const N: usize>(
+        &mut self,
+        conflict: &Conflict,
+    ) -> Option<[u64; N]> {
+        if (self.max_writes as usize) < MAX_COMPETITORS {
+            return None;
+        }
+        let first = *self
+            .conflict_keys
+            .entry(conflict.number)
+            .or_insert_with(|| {
+                self.next_key += N as u64;
+                self.next_key - N as u64
+            });
+        Some(std::array::from_fn(|offset| first + offset as u64))
     }
 
     /// Samples a key to read.

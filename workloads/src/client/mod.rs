@@ -1,5 +1,6 @@
 //! The client side of a workload: generating operations and recording their outcomes.
 
+pub(crate) mod conflict;
 pub(crate) mod generator;
 pub mod http;
 pub(crate) mod key_pool;

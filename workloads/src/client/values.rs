@@ -15,8 +15,12 @@
 //! are short enough to read.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use crate::random::RandomStream;
+
+/// The range of the generated numbers.
+pub(crate) const USUAL_NUMBERS: Range<i64> = 0..1 << 31;
 
 /// Generated numbers are permuted within blocks of `2^BLOCK_BITS` consecutive values.
 const BLOCK_BITS: u32 = 16;

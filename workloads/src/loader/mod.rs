@@ -112,6 +112,9 @@ pub(crate) fn parse(name: &str, text: &str) -> Result<Workload, FileErrors> {
         if let Some(faults) = &header.faults {
             workload.faults.clone_from(faults);
         }
+        if header.node_counts.is_some() || file.cursor("options").contains_key("node_count") {
+            workload.node_counts.clone_from(&header.node_counts);
+        }
         apply_tables(file, &raw, &mut workload);
 
         if workload.is_http() {
@@ -171,7 +174,7 @@ fn add_bugs(file: &mut TomlFile<'_>, raw: &WorkloadFile, workload: &mut Workload
 /// Returns the workload that the file extends. Reports an error for each key that an extension
 /// cannot override.
 fn resolve_base(file: &mut TomlFile<'_>, base: &str) -> Option<&'static Arc<Workload>> {
-    let fixed_tables: &[&str] = &["op", "draw"];
+    let fixed_tables: &[&str] = &["op", "draw", "domain"];
     let fixed_header_keys: &[&str] = &[
         "model",
         "level",
@@ -218,7 +221,13 @@ fn extend_base(file: &mut TomlFile<'_>, base: &Workload, raw: &WorkloadFile) -> 
 /// Builds a workload from the operations and guarantees of a file that has no `extends`.
 fn build_standalone(file: &mut TomlFile<'_>, name: &str, raw: &WorkloadFile) -> Workload {
     let header = &raw.workload;
-    let operations = Arc::new(Operations::parse(file, &header.common, &raw.op, &raw.draw));
+    let operations = Arc::new(Operations::parse(
+        file,
+        &header.common,
+        &raw.op,
+        &raw.draw,
+        &raw.domain,
+    ));
 
     let named_generator = match &header.clients {
         Some(clients) => file
@@ -259,6 +268,7 @@ fn build_standalone(file: &mut TomlFile<'_>, name: &str, raw: &WorkloadFile) -> 
         variants: VariantTables::new(),
         availability: availability::default_rule(&operations),
         faults: Fault::defaults(),
+        node_counts: None,
         base: None,
         operations,
         custom_generator: named_generator.or(txn_generator),

@@ -10,7 +10,7 @@ use super::availability::RawAvailability;
 use crate::builtin::raft::RawRaftTable;
 use crate::client::operations::{RawOp, RawOpSettings};
 use crate::fault::Fault;
-use crate::options::RunOptions;
+use crate::options::{MAX_NODES, RunOptions};
 use crate::rules::RawRule;
 use crate::workload::Bug;
 use crate::workload::variant::VariantTables;
@@ -31,6 +31,10 @@ pub(super) struct WorkloadFile {
     /// range such as "1..9", a list to choose from, or a constant.
     #[serde(default)]
     pub(super) draw: BTreeMap<String, Value>,
+    /// For a variable, the range of all integers that the rules allow, such as "-100..100". The
+    /// conflicts of rounds draw from it.
+    #[serde(default)]
+    pub(super) domain: BTreeMap<String, String>,
     /// The client operations. Defaults to the model's operations.
     #[serde(default)]
     pub(super) op: BTreeMap<String, RawOp>,
@@ -64,6 +68,9 @@ pub(super) struct RawHeader {
     /// The faults that a correct program must survive. Rounds and campaigns draw from them, unless
     /// `nemesis` is set. By default, they include those of the network, pauses and crashes.
     pub(super) faults: Option<Vec<Fault>>,
+    /// The numbers of nodes with which a correct program must work. Searches draw from them.
+    #[schemars(length(min = 1), inner(range(min = 1, max = MAX_NODES)))]
+    pub(super) node_counts: Option<Vec<usize>>,
     #[serde(flatten)]
     pub(super) common: RawOpSettings,
     /// The consistency level that the model is checked against.

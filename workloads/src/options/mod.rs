@@ -62,8 +62,8 @@ pub struct RunOptions {
     /// Duration of the workload, in seconds. With `rounds`, it limits each round.
     #[serde(with = "Seconds::<f64>")]
     pub time_limit: f64,
-    /// Number of rounds, for a workload that requires convergence. Each round draws its own length,
-    /// load and faults, and ends with final reads. The faults default to those of the workload.
+    /// Number of rounds. Each round draws its own length, load, conflicts and faults, and ends with
+    /// final reads. The faults default to those of the workload.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = MAX_ROUNDS))]
     pub rounds: Option<u32>,

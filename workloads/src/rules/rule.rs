@@ -19,7 +19,7 @@ pub(crate) struct Rule {
     /// The patterns that the condition refers to, such as those of `needs`.
     pub(super) related: Vec<MessagePattern>,
     /// The variables by which messages are grouped.
-    pub(super) per: Vec<VarName>,
+    pub(crate) per: Vec<VarName>,
     /// The time window, which extends backward or forward depending on the condition.
     pub(super) within_ns: Option<u64>,
     /// Whether only the last pass of final operations counts.

@@ -12,6 +12,7 @@ mod long_outage;
 mod parse;
 mod races;
 mod run_item;
+mod search;
 #[cfg(test)]
 mod tests;
 pub mod transcript;
@@ -32,7 +33,7 @@ use crate::options::{MAX_SEEDS, RunOptions};
 use crate::random::{ParseSeedError, Seed};
 use crate::syntax::pattern::to_plain_string;
 use crate::syntax::toml_file::{FileErrors, strict_schema};
-use crate::workload::scenario::Scenario;
+use crate::workload::scenario::{Cluster, Scenario};
 use crate::workload::variant::VariantTables;
 use crate::workload::{Requirement, Workload};
 use transcript::Case;
@@ -149,7 +150,8 @@ pub struct RunItem {
     /// The options of each run.
     #[serde(flatten)]
     pub options: RunOptions,
-    /// Number of runs (1 to 10000), or a list of seeds. Defaults to 1, or with `rounds` to [1, 2].
+    /// Number of runs (1 to 10000), or a list of seeds. Defaults to 1, or with `rounds` to a fixed
+    /// seed for each cluster.
     #[serde(default)]
     pub seeds: Seeds,
     /// The expected verdict of every run. Use `invalid` for a program that should fail.
@@ -160,6 +162,9 @@ pub struct RunItem {
     /// submission before `command` runs.
     #[serde(default)]
     pub files: Vec<String>,
+    /// The clusters that the runs of a search have in turn.
+    #[serde(skip)]
+    clusters: Vec<Cluster>,
 }
 
 impl RunItem {
@@ -170,6 +175,7 @@ impl RunItem {
             seeds,
             expect: Verdict::Valid,
             files: Vec::new(),
+            clusters: Vec::new(),
         }
     }
 }
@@ -194,11 +200,6 @@ pub enum Seeds {
 }
 
 impl Seeds {
-    /// Returns the seeds of a search, whose result must not depend on the seed of the command.
-    fn fixed() -> Self {
-        Self::List(vec![Seed(1), Seed(2)])
-    }
-
     /// Returns the list of seeds. For a count, they are derived from `first`, the seed of the
     /// `grade` command.
     #[must_use]
@@ -254,7 +255,7 @@ impl Suite {
     }
 
     /// Builds the default suite of a workload, which has one item for each check. The items share
-    /// 100 points evenly, apart from a few for races.
+    /// 100 points evenly, apart from a few for the search and for races.
     #[must_use]
     pub fn from_workload(workload: &Arc<Workload>) -> Self {
         let mut checks: Vec<_> = workload
@@ -280,8 +281,9 @@ impl Suite {
         }
 
         let defaults = scenario_of(workload).run_options();
-        let races = races::item_for(workload);
-        let shared_points = SUITE_POINTS - races.as_ref().map_or(0, |item| item.points);
+        let extras = [search::item_for(workload), races::item_for(workload)];
+        let extras = Vec::from_iter(extras.into_iter().flatten());
+        let shared_points = SUITE_POINTS - extras.iter().map(|item| item.points).sum::<u32>();
         let item_count = checks.len() as u32;
         let mut items = Vec::new();
         for (index, &(name, doc)) in (0..).zip(&checks) {
@@ -321,7 +323,7 @@ impl Suite {
             });
         }
 
-        items.extend(races);
+        items.extend(extras);
 
         Self {
             name: workload.name.clone(),

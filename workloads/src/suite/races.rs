@@ -2,11 +2,10 @@
 
 use std::sync::Arc;
 
-use checker::Verdict;
-
 use super::{Item, ItemKind, RunItem, Seeds};
 use crate::loader::scenarios::scenario_of;
 use crate::options::Concurrency;
+use crate::random::Seed;
 use crate::workload::{CheckKind, Workload};
 
 const ID: &str = "races";
@@ -36,17 +35,13 @@ pub(super) fn item_for(workload: &Arc<Workload>) -> Option<Item> {
         return None;
     }
 
+    let seeds = Seeds::List(vec![Seed(1), Seed(2)]);
     Some(Item {
         id: ID.to_owned(),
         title: "Requests overlap, and threads switch at any lock".to_owned(),
         points: 5,
         program: None,
         visibility: None,
-        kind: ItemKind::Run(Box::new(RunItem {
-            options,
-            seeds: Seeds::fixed(),
-            expect: Verdict::Valid,
-            files: Vec::new(),
-        })),
+        kind: ItemKind::Run(Box::new(RunItem::new(options, seeds))),
     })
 }

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use toml::Table;
 
-use super::{RunItem, Seeds};
+use super::RunItem;
 use crate::loader::registry::workload_by_name;
 use crate::loader::scenarios::{
     ScenarioResolver, extend_scenario, load_scenario, nested, scenario_of,
@@ -133,13 +133,13 @@ impl RawRun {
             .unwrap_or_default();
         run.options = run.options.resolve(cursor, &defaults);
         run.options.workload = defaults.workload;
-        if run.options.rounds.is_some() && !cursor.contains_key("seeds") {
-            run.seeds = Seeds::fixed();
-        }
 
         if let Some(scenario) = scenario {
             if let Err(error) = scenario.workload.validate_check_names(&run.options.without) {
                 cursor.error("without", error.to_string());
+            }
+            if run.options.rounds.is_some() && run.options.validate().is_ok() {
+                run.plan_search(&scenario, &|key| cursor.contains_key(key));
             }
             if is_valid {
                 scenario.reject_ignored_options(cursor, &run.options, Scope::Run);

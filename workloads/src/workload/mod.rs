@@ -80,6 +80,8 @@ pub struct Workload {
     pub availability: AvailabilityRule,
     /// The faults that a correct program must survive. Rounds and campaigns draw from them.
     pub faults: Vec<Fault>,
+    /// The numbers of nodes with which a correct program must work, if the file states them.
+    pub node_counts: Option<Vec<usize>>,
     /// The built-in workload whose messages this one uses: the one that it extends, or itself.
     pub(crate) base: Option<&'static str>,
     pub(crate) operations: Arc<Operations>,
@@ -103,6 +105,7 @@ impl Workload {
             variants: VariantTables::new(),
             availability: AvailabilityRule::default(),
             faults: Fault::defaults(),
+            node_counts: None,
             base: None,
             operations: Arc::default(),
             custom_generator: None,
@@ -114,7 +117,7 @@ impl Workload {
     pub fn generator(&self, setup: &RunSetup<'_>) -> Box<dyn Generator + '_> {
         match self.custom_generator {
             Some(factory) => (factory.create)(setup),
-            None => Box::new(TemplateGenerator::new(&self.operations, setup)),
+            None => Box::new(TemplateGenerator::new(self, setup)),
         }
     }
 

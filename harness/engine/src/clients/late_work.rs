@@ -16,7 +16,8 @@ impl Clients<'_> {
     pub(super) fn overtake_late_work(&mut self, cx: &mut Context<'_>, client: ClientId) {
         let host = cx.plan.layout.processes[self.all[client.0].node].host;
         let until_ns = self.late_until_ns.remove(&host);
-        if self.scripts.is_none() && until_ns.is_some_and(|until_ns| cx.now_ns < until_ns) {
+        let has_own_pace = self.scripts.is_none() && !self.agenda.is_active();
+        if has_own_pace && until_ns.is_some_and(|until_ns| cx.now_ns < until_ns) {
             let is_next = |timer| timer == Timer::Client(client);
             cx.timers.advance(cx.now_ns, TimeNs::MAX, is_next);
         }

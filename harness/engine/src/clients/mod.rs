@@ -7,9 +7,11 @@
 //! - `http`: the differences of the HTTP transport.
 //! - `referrals`: leads an HTTP request to the node that serves it.
 //! - `late_work`: sends a request while a thread of its node is late.
-//! - `scripted`: the operations of a scenario's `[[request]]` tables.
+//! - `agenda`: the operations of a round with conflicts.
+//! - `scripted`, `script_timing`: the operations of a scenario's `[[request]]` tables.
 //! - `final_ops`: the operations of the final phase.
 
+mod agenda;
 mod field_encoding;
 mod final_ops;
 mod http;
@@ -17,6 +19,7 @@ mod late_work;
 mod referrals;
 mod requests;
 mod responses;
+mod script_timing;
 mod scripted;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -40,6 +43,7 @@ use super::recorder::Message;
 use super::{TimeNs, Timer};
 use crate::plan::Plan;
 use referrals::Referral;
+use script_timing::ScriptTiming;
 
 /// Something that the engine must do for a client.
 #[derive(Debug)]
@@ -76,6 +80,9 @@ pub(super) struct Clients<'a> {
     generator: Box<dyn Generator + 'a>,
     /// The remaining requests of each client, if the scenario has a script.
     scripts: Option<Vec<VecDeque<ScriptedRequest>>>,
+    /// The script of a shrunk run has none, because its times are exact.
+    script_timing: Option<ScriptTiming>,
+    agenda: agenda::Agenda,
     history: OpRecorder,
     /// Number of operations invoked.
     op_count: u64,
@@ -193,7 +200,10 @@ impl Client {
 impl<'a> Clients<'a> {
     pub(super) fn new(plan: &Plan, scenario: &'a Scenario) -> Self {
         let workload = &scenario.workload;
-        let scripts = scenario.script(&plan.layout, &plan.options, plan.seed);
+        let own_scripts = (scenario.is_scripted() && plan.script.is_empty()).then(|| {
+            let scripts = scenario.script(&plan.layout, &plan.options, plan.seed);
+            scripts.expect("the plan has been validated")
+        });
         let mut generator = workload.generator(&RunSetup {
             options: &plan.options,
             node_ids: &plan.layout.workload_node_ids(),
@@ -211,10 +221,11 @@ impl<'a> Clients<'a> {
             all,
             workload,
             generator,
-            scripts: plan.script_by_client().or_else(|| {
-                let is_scripted = scenario.is_scripted();
-                is_scripted.then(|| scripts.expect("the plan has been validated"))
-            }),
+            script_timing: own_scripts
+                .as_ref()
+                .map(|scripts| ScriptTiming::new(plan, scripts)),
+            scripts: own_scripts.or_else(|| plan.script_by_client()),
+            agenda: agenda::Agenda::default(),
             op_count: 0,
             unanswered_final_ops: 0,
             has_served_final_op: false,
@@ -275,7 +286,8 @@ impl<'a> Clients<'a> {
             }
             return;
         }
-        if cx.round.rate == 0.0 {
+        self.agenda.on_round_start(cx);
+        if cx.round.rate == 0.0 && !self.agenda.is_active() {
             return;
         }
 
@@ -286,6 +298,11 @@ impl<'a> Clients<'a> {
                 continue;
             }
             self.all[client.0].random = ClientRandom::new(seed, client.0);
+            if self.agenda.is_active() {
+                self.all[client.0].next_op_ns = cx.now_ns;
+                self.schedule_turn(cx, client);
+                continue;
+            }
             let gap_ns = self.sample_interval_ns(cx, client) / 2;
             self.all[client.0].next_op_ns = cx.now_ns + gap_ns;
             self.schedule_op(cx, client);
@@ -301,7 +318,7 @@ impl<'a> Clients<'a> {
     /// Returns whether a client can invoke an operation of the main phase now.
     pub(super) fn can_invoke(&self, cx: &Context<'_>, client: ClientId) -> bool {
         let Phase::Main { end_ns } = cx.phase else {
-            return false;
+            return self.is_idle(client) && self.owes_follow_up(cx, client);
         };
         // The main phase lasts longer while a task or a script is running.
         let has_time_left = cx.now_ns <= end_ns || self.scripts.is_some();
@@ -321,12 +338,21 @@ impl<'a> Clients<'a> {
         self.all[client.0].node = targets[op_number as usize % targets.len()];
         let context = self.generator_context(cx, client);
 
-        let gap_ns = self.sample_interval_ns(cx, client);
-        let state = &mut self.all[client.0];
-        // A client that has fallen behind does not catch up, which would cause a burst.
-        state.next_op_ns = cx.now_ns.max(state.next_op_ns + gap_ns);
+        if !self.agenda.is_active() {
+            let gap_ns = self.sample_interval_ns(cx, client);
+            let state = &mut self.all[client.0];
+            // A client that has fallen behind does not catch up, which would cause a burst.
+            state.next_op_ns = cx.now_ns.max(state.next_op_ns + gap_ns);
+        }
 
-        let Some(op) = self.generator.next(context, &mut state.random.ops) else {
+        let conflict = self.take_turn(cx, client);
+        let state = &mut self.all[client.0];
+        let random = &mut state.random.ops;
+        let op = match conflict {
+            Some(conflict) => self.generator.conflict_op(&conflict, context, random),
+            None => self.generator.next(context, random),
+        };
+        let Some(op) = op else {
             self.schedule_next_op(cx, nodes, client);
             return;
         };
@@ -347,13 +373,13 @@ impl<'a> Clients<'a> {
         }
     }
 
-    fn schedule_next_op(&self, cx: &mut Context<'_>, nodes: &[Node], client: ClientId) {
+    fn schedule_next_op(&mut self, cx: &mut Context<'_>, nodes: &[Node], client: ClientId) {
         if self.scripts.is_some() {
             self.schedule_scripted_op(cx, client);
             return;
         }
         let holds_lease = self.all[client.0].lease_release.is_some();
-        if !cx.is_main_phase() || holds_lease {
+        if holds_lease || !(cx.is_main_phase() || self.owes_follow_up(cx, client)) {
             return;
         }
 
@@ -361,7 +387,12 @@ impl<'a> Clients<'a> {
         let are_targets_dead = targets
             .iter()
             .all(|&target| nodes[target].role == Role::Node && nodes[target].is_dead());
-        if !are_targets_dead {
+        if are_targets_dead {
+            return;
+        }
+        if self.agenda.is_active() {
+            self.schedule_turn(cx, client);
+        } else {
             self.schedule_op(cx, client);
         }
     }
@@ -394,7 +425,7 @@ impl<'a> Clients<'a> {
         let Phase::Main { end_ns } = cx.phase else {
             return;
         };
-        if self.scripts.is_some() {
+        if self.scripts.is_some() || self.agenda.is_active() {
             return;
         }
         let until_ns = end_ns.min(cx.now_ns.saturating_add(self.burst_period_ns(cx)));

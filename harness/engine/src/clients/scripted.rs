@@ -6,6 +6,7 @@ use super::Clients;
 use crate::context::Context;
 use crate::ids::ClientId;
 use crate::node_state::Node;
+use crate::router::Router;
 use crate::{TimeNs, Timer};
 
 impl Clients<'_> {
@@ -26,6 +27,25 @@ impl Clients<'_> {
             cx.timers
                 .schedule(at_ns.max(cx.now_ns), Timer::Client(client));
         }
+    }
+
+    /// Sets a client's timer again and returns true, if its request has to wait for the nodes.
+    pub(crate) fn postpone_scripted_op(
+        &mut self,
+        cx: &mut Context<'_>,
+        router: &Router,
+        client: ClientId,
+    ) -> bool {
+        if let Some(due_ns) = self.next_scripted_ns(cx, client)
+            && due_ns <= cx.now_ns
+            && let Some(start_ns) = cx.milestones.main_phase_ns
+            && let Some(timing) = &mut self.script_timing
+            && let Some(until_ns) = timing.postpone(router, cx.now_ns, start_ns, due_ns - start_ns)
+        {
+            cx.timers.schedule(until_ns, Timer::Client(client));
+            return true;
+        }
+        false
     }
 
     /// Invokes a client's next scripted operation if it is due, unless the plan skips it.

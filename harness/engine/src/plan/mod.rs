@@ -1,5 +1,6 @@
 //! The plan of a run: options, nodes and faults as data, stored before the run starts.
 
+mod conflicts;
 mod disk;
 mod events;
 mod fault_spec;
@@ -30,10 +31,13 @@ use workloads::random::Seed;
 use workloads::scenario::{Layout, ScenarioError, TargetError};
 use workloads::{LoadError, ModelLauncher, RunOptions, Scenario, resolve_scenario};
 
+pub use conflicts::Conflicts;
+pub(crate) use conflicts::Turn;
 pub use events::AwaitedEvent;
 pub use nemesis::{PlannedFault, Trigger, Until};
 pub use omitted_ops::OmittedOps;
 pub use rounds::Round;
+use rounds::RoundKind;
 pub use script::PlannedRequest;
 pub use targets::{Aim, RareMessage};
 pub use trust::Trust;
@@ -219,8 +223,10 @@ impl Plan {
 
         let mut random_faults = match round_count {
             Some(count) => {
-                plan.rounds = plan.draw_rounds(count);
-                plan.draw_round_faults()
+                let workload = &resolve_scenario(&plan.options)?.workload;
+                let kind = RoundKind::of(workload);
+                plan.rounds = plan.draw_rounds(count, kind);
+                plan.draw_round_faults(kind)
             }
             None => plan.random_schedule(),
         };

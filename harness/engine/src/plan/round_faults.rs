@@ -1,11 +1,12 @@
 //! Draws the faults of each round.
 
-use workloads::fault::{Fault, FaultAction};
+use workloads::fault::{Fault, FaultAction, ProcessState};
 use workloads::options::DEFAULT_NEMESIS_DELAY_MS;
 use workloads::random::RandomStream;
 
 use super::nemesis::ROLLING_DOWNTIME_NS;
-use super::{Plan, PlannedFault, Round, power};
+use super::{Plan, PlannedFault, Round, RoundKind, power};
+use crate::NS_PER_MS;
 
 /// The highest probability with which a round adds each further kind of fault.
 const MAX_FAULT_DENSITY: f64 = 0.4;
@@ -13,30 +14,157 @@ const MAX_FAULT_DENSITY: f64 = 0.4;
 const MAX_DELAY_MS: f64 = 5000.0;
 /// The ratio of that delay to the longest one in the fastest round.
 const DELAY_RANGE: f64 = 50.0;
+/// The range of the time in which the conflicts of a batch start, as a multiple of its latency.
+const BATCH_HOPS: (f64, f64) = (1.0, 4.0);
+/// The time for which an instant restart keeps a node down. Most messages in flight outlast it.
+/// No real process returns sooner, so a program may count on a new millisecond.
+const INSTANT_DOWNTIME_NS: u64 = 2 * NS_PER_MS;
+/// The range of the number of instant restarts that replace one longer outage.
+const INSTANT_RESTARTS: (u64, u64) = (2, 3);
 
 impl Plan {
-    /// Draws the faults of all rounds. Each has a fault that drops messages and one of another
-    /// kind, which last until its end. It adds a random subset of the remaining kinds.
-    pub(super) fn draw_round_faults(&self) -> Vec<PlannedFault> {
+    /// Draws the faults of all rounds.
+    pub(super) fn draw_round_faults(&self, round_kind: RoundKind) -> Vec<PlannedFault> {
         let mut kinds = self.options.nemesis.clone();
         kinds.sort_unstable();
         kinds.dedup();
         self.seed.stream("round/turns").shuffle(&mut kinds);
+
+        let draw = |index| match round_kind {
+            RoundKind::Ending => self.draw_ending_faults(index, &kinds),
+            RoundKind::Batch => self.draw_batch_faults(index, &kinds),
+        };
+        (0..self.rounds.len()).flat_map(draw).collect()
+    }
+
+    /// Draws a fault that drops messages and one of another kind, which last until the end of the
+    /// round at `index`. Adds a random subset of the remaining `kinds`.
+    fn draw_ending_faults(&self, index: usize, kinds: &[Fault]) -> Vec<PlannedFault> {
         let (dropping, others): (Vec<Fault>, Vec<Fault>) =
             kinds.iter().partition(|kind| kind.only_drops_messages());
+        let round = &self.rounds[index];
+        let seed = round.seed(self.seed);
+        let density = MAX_FAULT_DENSITY * seed.stream("faults").next_f64();
 
         let mut faults = Vec::new();
-        for (index, round) in self.rounds.iter().enumerate() {
-            let seed = round.seed(self.seed);
-            let density = MAX_FAULT_DENSITY * seed.stream("faults").next_f64();
-            for &kind in &kinds {
-                let random = &mut seed.stream(&format!("faults/{kind}"));
-                let must_last =
-                    self.has_turn(kind, &dropping, index) || self.has_turn(kind, &others, index);
-                if must_last || random.random_bool(density) {
-                    faults.push(self.draw_round_fault(round, kind, must_last, random));
-                }
+        for &kind in kinds {
+            let random = &mut seed.stream(&format!("faults/{kind}"));
+            let must_last =
+                self.has_turn(kind, &dropping, index) || self.has_turn(kind, &others, index);
+            if !must_last && !random.random_bool(density) {
+                continue;
             }
+            if is_crash(kind) && random.random_ratio(1, 3) {
+                faults.extend(self.draw_instant_restarts(round, kind, round.length_ns, random));
+            } else {
+                faults.push(self.draw_round_fault(round, kind, must_last, random));
+            }
+        }
+        faults
+    }
+
+    /// Draws the faults of the batch at `index`. Those that decide about each message give every
+    /// conflict a chance of its own, so most batches have them throughout. The others take turns.
+    fn draw_batch_faults(&self, index: usize, kinds: &[Fault]) -> Vec<PlannedFault> {
+        let (per_message, others): (Vec<Fault>, Vec<Fault>) = kinds
+            .iter()
+            .partition(|kind| matches!(kind, Fault::Loss | Fault::Duplicate | Fault::Reorder));
+        let round = &self.rounds[index];
+        let seed = round.seed(self.seed);
+        let random = &mut seed.stream("faults");
+        let span_ns = round.conflicts.map_or(0, |conflicts| conflicts.span_ns);
+        let latency_ms = span_ns as f64 / 1e6 / random.log_uniform(BATCH_HOPS.0, BATCH_HOPS.1);
+        let max_ms = self.options.nemesis_delay.unwrap_or(MAX_DELAY_MS);
+        let latency_ms = latency_ms.min(max_ms).ceil() as u64;
+        let busy_ns = round
+            .length_ns
+            .min(span_ns + 3 * latency_ms * NS_PER_MS / 2);
+
+        let has_turn = |kind| self.has_turn(kind, &others, index);
+        let restarts_at_once =
+            kinds.iter().any(|&kind| is_crash(kind) && has_turn(kind)) && random.random_ratio(3, 4);
+
+        let mut faults = Vec::new();
+        for &kind in kinds {
+            let random = &mut seed.stream(&format!("faults/{kind}"));
+            let is_drawn = match kind {
+                _ if others.contains(&kind) => has_turn(kind),
+                _ if self.rounds.len() < kinds.len() => true,
+                // A restart costs much, so no loss should end the conflicts before it.
+                Fault::Loss => !restarts_at_once && random.random_ratio(3, 4),
+                Fault::Reorder => restarts_at_once || random.random_ratio(3, 4),
+                _ => random.random_ratio(1, 2),
+            };
+            if !is_drawn {
+                continue;
+            }
+
+            if per_message.contains(&kind) || kind == Fault::Delay {
+                faults.push(self.draw_network(round, kind, latency_ms, random));
+            } else if is_crash(kind) && restarts_at_once {
+                faults.extend(self.draw_instant_restarts(round, kind, busy_ns, random));
+            } else {
+                faults.push(self.draw_round_fault(round, kind, false, random));
+            }
+        }
+        faults
+    }
+
+    /// Draws a fault on links that lasts for a whole batch, and delays by up to `latency_ms`.
+    fn draw_network(
+        &self,
+        round: &Round,
+        kind: Fault,
+        latency_ms: u64,
+        random: &mut RandomStream,
+    ) -> PlannedFault {
+        let mut fault = self.sample_fault(kind, random);
+        match &mut fault.action {
+            FaultAction::Links { effect, .. } if kind == Fault::Reorder => {
+                effect.reorder_percent = random.between(60, 100);
+                effect.reorder_ms = latency_ms;
+            }
+            FaultAction::Links { effect, .. } if kind == Fault::Delay => {
+                effect.delay_ms = latency_ms;
+            }
+            _ => {}
+        }
+        PlannedFault {
+            round: round.number,
+            end_ns: round.length_ns,
+            ..fault
+        }
+    }
+
+    /// Draws a few crashes within the first `busy_ns` of a round, mostly of a node without
+    /// requests. The nodes return at once, so messages from before a crash still arrive.
+    fn draw_instant_restarts(
+        &self,
+        round: &Round,
+        kind: Fault,
+        busy_ns: u64,
+        random: &mut RandomStream,
+    ) -> Vec<PlannedFault> {
+        let count = random.between(INSTANT_RESTARTS.0, INSTANT_RESTARTS.1);
+        let downtime_ns = INSTANT_DOWNTIME_NS.min(round.length_ns);
+        let slice_ns = busy_ns.min(round.length_ns - downtime_ns) / count;
+
+        let mut faults = Vec::new();
+        for index in 0..count {
+            let begin_ns = index * slice_ns + random.between(0, slice_ns);
+            let mut fault = self.sample_fault(kind, random);
+            if let Some(&quiet) = random.choose(&round.quiet_nodes)
+                && let FaultAction::Nodes { nodes, .. } = &mut fault.action
+                && random.random_ratio(7, 8)
+            {
+                *nodes = vec![quiet];
+            }
+            faults.push(PlannedFault {
+                round: round.number,
+                begin_ns,
+                end_ns: begin_ns + downtime_ns,
+                ..fault
+            });
         }
         faults
     }
@@ -100,4 +228,8 @@ impl Plan {
             _ => {}
         }
     }
+}
+
+fn is_crash(kind: Fault) -> bool {
+    kind.definition().process_state == ProcessState::Down && kind.repeats()
 }

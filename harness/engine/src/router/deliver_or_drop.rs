@@ -106,7 +106,7 @@ impl Router {
             return 1;
         }
 
-        self.enqueue(link, at_ns, extra_delay_ns > 0, message.clone());
+        self.enqueue(link, cx.now_ns, at_ns, extra_delay_ns > 0, message.clone());
         let route = self.link_route(link);
         cx.timers.schedule(at_ns, Timer::Link(route.from, route.to));
         0

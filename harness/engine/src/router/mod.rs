@@ -41,6 +41,13 @@ const DEFAULT_SERVICE_LATENCY_MS: f64 = 0.5;
 /// takes four of them.
 const DEFAULT_PACKET_LATENCY_MS: f64 = 0.25;
 
+/// The time within which a node reacts to a message or a request.
+pub(super) const REACTION_NS: TimeNs = NS_PER_MS;
+
+/// The messages of an instant round that have no latency. Nodes that reply to every reply use them
+/// up, and then cause no storm.
+const INSTANT_MESSAGES: u32 = 500;
+
 /// The simulated network: all links and the messages queued on them.
 pub(super) struct Router {
     /// Number of processes, which are the first endpoints.
@@ -62,6 +69,8 @@ pub(super) struct Router {
     /// immediately, without random sampling.
     is_ideal: bool,
     latency: Latency,
+    /// The number of further messages in this round that have no latency.
+    instant_messages: u32,
     /// Whether a message waits for earlier ones that a fault has delayed.
     keeps_order: bool,
     /// The probability of a loss without any fault. It is 0 while the nodes recover.
@@ -70,6 +79,8 @@ pub(super) struct Router {
     queued_bytes: usize,
     /// Number of node-to-node messages in flight, excluding those delayed by a fault.
     in_flight: usize,
+    /// The start of the latest exchange of such messages, and its latest arrival.
+    exchange_ns: Option<(TimeNs, TimeNs)>,
     sequence: u64,
 }
 
@@ -191,12 +202,14 @@ impl Router {
                 && options.duplicate == 0.0
                 && plan.faults.is_empty(),
             latency: Latency::from_options(options),
+            instant_messages: 0,
             keeps_order: !options.nemesis.contains(&Fault::Reorder)
                 && (options.latency.is_none() || options.latency_dist == LatencyDist::Constant),
             loss: options.loss,
             duplicate: options.duplicate,
             queued_bytes: 0,
             in_flight: 0,
+            exchange_ns: None,
             sequence: 0,
         }
     }
@@ -204,6 +217,8 @@ impl Router {
     /// Starts the random loss of a round, and gives its links their own random streams.
     pub(super) fn on_main_phase(&mut self, cx: &Context<'_>) {
         self.loss = cx.plan.options.loss;
+        let is_instant = cx.round.is_instant && cx.plan.options.latency.is_none();
+        self.instant_messages = if is_instant { INSTANT_MESSAGES } else { 0 };
         self.links.reseed(cx.round.seed(cx.plan.environment_seed()));
     }
 
@@ -264,6 +279,10 @@ impl Router {
             duplicate_latency_ns: sample_latency_ns(latency.dist, mean_ms, random),
         };
 
+        if self.instant_messages > 0 {
+            self.instant_messages -= 1;
+            samples.latency_ns = 0;
+        }
         if latency.is_fifo {
             state.last_arrival_ns = state.last_arrival_ns.max(now_ns + samples.latency_ns);
             samples.latency_ns = state.last_arrival_ns - now_ns;
@@ -281,6 +300,14 @@ impl Router {
         self.in_flight
     }
 
+    /// Returns the start of the exchange that is in progress between the nodes, and the time at
+    /// which it is over unless they send more. Messages that a fault delays do not count.
+    pub(super) fn exchange_ns(&self, now_ns: TimeNs) -> Option<(TimeNs, TimeNs)> {
+        let (start_ns, arrival_ns) = self.exchange_ns?;
+        let end_ns = arrival_ns + REACTION_NS;
+        (now_ns < end_ns).then_some((start_ns, end_ns))
+    }
+
     /// Returns whether `queued_bytes` and `in_flight` agree with the queues. Takes linear time.
     pub(super) fn counters_match_queues(&self) -> bool {
         self.queued_bytes == self.messages().map(Message::size_bytes).sum::<usize>()
@@ -295,10 +322,21 @@ impl Router {
             .map(|Reverse(queued)| &queued.message)
     }
 
-    fn enqueue(&mut self, link: usize, at_ns: TimeNs, is_delayed: bool, message: Message) {
+    fn enqueue(
+        &mut self,
+        link: usize,
+        now_ns: TimeNs,
+        at_ns: TimeNs,
+        is_delayed: bool,
+        message: Message,
+    ) {
         self.queued_bytes += message.size_bytes();
         if !is_delayed && !self.is_service_link(link) {
             self.in_flight += 1;
+            self.exchange_ns = Some(match self.exchange_ns(now_ns) {
+                Some((start_ns, end_ns)) => (start_ns, at_ns.max(end_ns - REACTION_NS)),
+                None => (now_ns, at_ns),
+            });
         }
 
         self.sequence += 1;

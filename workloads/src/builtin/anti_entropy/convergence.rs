@@ -20,7 +20,7 @@ const KEY: &str = "";
 /// Checks the nodes as an eventually consistent `g-set`, and compares their last digests.
 #[derive(Debug)]
 pub(super) struct ConvergenceCheck {
-    state: FinalState<u64>,
+    state: FinalState<i64>,
     tracker: SetTracker,
     compares_digests: bool,
     /// The last final digest request of each node.
@@ -29,7 +29,7 @@ pub(super) struct ConvergenceCheck {
     unmerged: BTreeSet<String>,
 }
 
-impl Version for u64 {
+impl Version for i64 {
     const MODEL: ModelKind = ModelKind::GSet;
 }
 
@@ -65,14 +65,14 @@ impl ConvergenceCheck {
     }
 
     /// Returns the sorted elements that a sync listed, or `None` if it returned no list.
-    fn listed_elements(&self, op: &Operation) -> Option<Vec<u64>> {
+    fn listed_elements(&self, op: &Operation) -> Option<Vec<i64>> {
         if !op.is_ok() {
             return None;
         }
         let list = op.completion.value.get("local_messages")?;
 
         // The `sync` check reports duplicates, and elements that no client sent.
-        let mut elements: Vec<u64> = parse_elements(list)
+        let mut elements: Vec<i64> = parse_elements(list)
             .filter(|&element| self.tracker.interner.get(element).is_some())
             .collect();
         elements.sort_unstable();

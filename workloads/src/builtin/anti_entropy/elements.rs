@@ -8,13 +8,13 @@ const WORD_BITS: usize = u64::BITS as usize;
 /// Assigns consecutive IDs to elements, in order of first appearance.
 #[derive(Debug, Default)]
 pub(super) struct ElementInterner {
-    ids: BTreeMap<u64, usize>,
-    elements: Vec<u64>,
+    ids: BTreeMap<i64, usize>,
+    elements: Vec<i64>,
 }
 
 impl ElementInterner {
     /// Returns the ID of `element`, assigning a new one if necessary.
-    pub(super) fn intern(&mut self, element: u64) -> usize {
+    pub(super) fn intern(&mut self, element: i64) -> usize {
         *self.ids.entry(element).or_insert_with(|| {
             self.elements.push(element);
             self.elements.len() - 1
@@ -22,24 +22,24 @@ impl ElementInterner {
     }
 
     /// Returns the ID of `element`, or `None` if it has not been interned.
-    pub(super) fn get(&self, element: u64) -> Option<usize> {
+    pub(super) fn get(&self, element: i64) -> Option<usize> {
         self.ids.get(&element).copied()
     }
 
     /// Iterates over the elements of `set`, in the order of their IDs.
-    pub(super) fn elements(&self, set: &BitSet) -> impl Iterator<Item = u64> {
+    pub(super) fn elements(&self, set: &BitSet) -> impl Iterator<Item = i64> {
         set.iter().filter_map(|id| self.elements.get(id).copied())
     }
 
     /// Formats a set for a message, such as `{1, 2, 3}`. Only the 12 smallest elements are listed.
     pub(super) fn format_set(&self, set: &BitSet) -> String {
         const MAX_SHOWN: usize = 12;
-        let mut elements: Vec<u64> = self.elements(set).collect();
+        let mut elements: Vec<i64> = self.elements(set).collect();
         elements.sort_unstable();
         let shown: Vec<String> = elements
             .iter()
             .take(MAX_SHOWN)
-            .map(u64::to_string)
+            .map(i64::to_string)
             .collect();
 
         let list = shown.join(", ");

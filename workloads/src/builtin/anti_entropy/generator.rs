@@ -9,6 +9,7 @@ use serde_json::{Map, Value, json};
 use super::bandwidth::MIN_ELEMENTS;
 use super::requests::{broadcast_op, digest_op, sync_op};
 use super::tracker::parse_elements;
+use crate::client::conflict::{COLLIDING_INTEGERS, Conflict, SAFE_INTEGERS};
 use crate::client::generator::{ClientContext, GeneratedOp, Generator, RunSetup, ScriptError};
 use crate::client::steps::{ClientQueues, StepScheduler};
 use crate::client::values::ValueGenerator;
@@ -27,14 +28,14 @@ const MAX_RECENT_DIGESTS: usize = 8;
 /// same base set gives the same count, minimum and concatenation (first pair), or the same count,
 /// extremes, sum and xor (second pair). Order-dependent checksums such as Adler-32 and polynomial
 /// hashes distinguish them.
-const COLLISIONS: [[[u64; 2]; 2]; 2] = [
+const COLLISIONS: [[[i64; 2]; 2]; 2] = [
     [[999_990, 99_999_990], [9_999_909, 9_999_990]],
     [[134_196, 135_460], [133_172, 136_484]],
 ];
 
 /// An element that the first node gets just before its set is offered to the others. Between
 /// the elements of [`COLLISIONS`], it would tell their concatenations apart.
-const EXTRA_ELEMENT: u64 = 400_000_037;
+const EXTRA_ELEMENT: i64 = 400_000_037;
 
 /// The operation generator for the `anti-entropy` workload.
 pub(super) struct AntiEntropyGenerator {
@@ -44,7 +45,7 @@ pub(super) struct AntiEntropyGenerator {
     op_counts: Vec<u64>,
     values: ValueGenerator,
     /// The elements that each node is known to have.
-    known: Vec<BTreeSet<u64>>,
+    known: Vec<BTreeSet<i64>>,
     /// The most recent digests of each node.
     digests: Vec<Vec<Value>>,
     fake_digest_count: u64,
@@ -57,6 +58,8 @@ pub(super) struct AntiEntropyGenerator {
     has_probed: bool,
     /// Whether the clients follow a script. The final phase then does not test the digests.
     is_scripted: bool,
+    /// Whether the run has rounds, which draw from all integers.
+    has_rounds: bool,
     checks_bandwidth: bool,
     /// The latest responses of each node in the current pass of final operations, by node index.
     final_states: BTreeMap<usize, FinalState>,
@@ -66,7 +69,7 @@ pub(super) struct AntiEntropyGenerator {
 #[derive(Debug, Default)]
 struct FinalState {
     digest: Option<Value>,
-    list: Option<BTreeSet<u64>>,
+    list: Option<BTreeSet<i64>>,
 }
 
 #[derive(Debug, Clone)]
@@ -74,7 +77,7 @@ enum FinalOp {
     /// Requests all elements of the node.
     List,
     /// Sends these elements to the node in a sync.
-    Push(BTreeSet<u64>),
+    Push(BTreeSet<i64>),
     Digest,
     /// Sends a digest-only sync with the digest of the node at this index.
     Compare(usize),
@@ -99,6 +102,7 @@ impl AntiEntropyGenerator {
             in_final_phase: false,
             has_probed: false,
             is_scripted: false,
+            has_rounds: setup.options.rounds.is_some(),
             checks_bandwidth: setup.options.is_check_enabled("bandwidth"),
             final_states: BTreeMap::new(),
         }
@@ -107,6 +111,10 @@ impl AntiEntropyGenerator {
     /// Returns the number of nodes that receive final operations, one client each.
     fn reader_count(&self) -> usize {
         self.node_count.min(self.client_count)
+    }
+
+    fn next_element(&mut self, slot: usize) -> i64 {
+        self.values.next_number(slot).cast_signed()
     }
 
     /// Returns a new digest that no node has returned, with the same JSON type as the real ones. It
@@ -141,7 +149,7 @@ impl AntiEntropyGenerator {
                 let mut list = self.known[process.node].clone();
                 list.retain(|_| random.random_ratio(1, 2));
                 for _ in 0..random.below(3) {
-                    list.insert(self.values.next_number(process.slot));
+                    list.insert(self.next_element(process.slot));
                 }
                 sync_op(&self.next_fake_digest(), Some(&list))
             }
@@ -179,14 +187,16 @@ impl AntiEntropyGenerator {
                 queues[0].clear();
                 queues
             }
-            7 => nodes.map(collision_probes).collect(),
+            7 => nodes
+                .map(|node| collision_probes(node, self.has_rounds))
+                .collect(),
             _ => return None,
         };
         Some(queues)
     }
 
     /// Returns the elements that `node` last listed in this pass.
-    fn final_list(&self, node: usize) -> Option<&BTreeSet<u64>> {
+    fn final_list(&self, node: usize) -> Option<&BTreeSet<i64>> {
         self.final_states.get(&node)?.list.as_ref()
     }
 
@@ -295,16 +305,30 @@ impl Generator for AntiEntropyGenerator {
         let op_count = self.op_counts[slot];
         if op_count <= WARMUP_OPS {
             if op_count.is_multiple_of(2) && slot < self.node_count {
-                return Some(broadcast_op(self.values.next_number(slot)));
+                return Some(broadcast_op(self.next_element(slot)));
             }
             return Some(digest_op());
         }
 
         Some(match random.below(100) {
-            0..38 => broadcast_op(self.values.next_number(slot)),
-            38..46 => broadcast_op(self.values.sample_used_number(slot, random)),
+            0..38 => broadcast_op(self.next_element(slot)),
+            38..46 => broadcast_op(self.values.sample_used_number(slot, random).cast_signed()),
             46..66 => digest_op(),
             _ => self.generate_sync(process, random),
+        })
+    }
+
+    fn conflict_op(
+        &mut self,
+        conflict: &Conflict,
+        _: ClientContext,
+        random: &mut RandomStream,
+    ) -> Option<GeneratedOp> {
+        let element = conflict.twin_integer(&SAFE_INTEGERS);
+        Some(match conflict.competitor {
+            None => digest_op(),
+            Some(_) if random.random_ratio(2, 3) => broadcast_op(element),
+            Some(_) => sync_op(&self.next_fake_digest(), Some(&[element].into())),
         })
     }
 
@@ -318,13 +342,13 @@ impl Generator for AntiEntropyGenerator {
         match field("type").as_str() {
             Some("broadcast") => {
                 let element = field("message")
-                    .as_u64()
+                    .as_i64()
                     .ok_or(ScriptError::UnknownRequest)?;
                 Ok(broadcast_op(element))
             }
             Some("digest") => Ok(digest_op()),
             Some("digest_sync") => {
-                let list: Option<BTreeSet<u64>> =
+                let list: Option<BTreeSet<i64>> =
                     serde_json::from_value(field("remote_messages").clone())
                         .map_err(|_| ScriptError::UnknownRequest)?;
                 Ok(sync_op(field("remote_digest"), list.as_ref()))
@@ -378,7 +402,7 @@ impl Generator for AntiEntropyGenerator {
         let node = process.node;
         match op.f.as_str() {
             "broadcast" => {
-                if let Some(element) = number::to_u64(&op.value) {
+                if let Some(element) = number::to_i64(&op.value) {
                     self.known[node].insert(element);
                 }
                 Ok(op.value.clone())
@@ -389,16 +413,21 @@ impl Generator for AntiEntropyGenerator {
     }
 }
 
-/// Returns the operations that, for each pair in [`COLLISIONS`], push one of its sets to a node,
+/// Returns the operations that, for each pair of colliding sets, push one of them to a node,
 /// request the node's digest, and push the other set. Even and odd nodes start with different sets.
 /// Nodes receive the operations in lockstep, faster than they can gossip.
-fn collision_probes(node: usize) -> VecDeque<FinalOp> {
+fn collision_probes(node: usize, has_all_integers: bool) -> VecDeque<FinalOp> {
+    let mut pairs = Vec::from(COLLISIONS.map(|pair| pair.map(BTreeSet::from)));
+    if has_all_integers {
+        pairs.extend(COLLIDING_INTEGERS.map(|pair| pair.map(|element| [element].into())));
+    }
+
     let side = node % 2;
     let mut ops = VecDeque::new();
-    for pair in COLLISIONS {
-        ops.push_back(FinalOp::Push(pair[side].into()));
+    for pair in pairs {
+        ops.push_back(FinalOp::Push(pair[side].clone()));
         ops.push_back(FinalOp::Digest);
-        ops.push_back(FinalOp::Push(pair[1 - side].into()));
+        ops.push_back(FinalOp::Push(pair[1 - side].clone()));
     }
     ops.push_back(FinalOp::Digest);
     ops.push_back(FinalOp::List);

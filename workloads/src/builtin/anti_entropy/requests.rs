@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::client::generator::GeneratedOp;
 
-pub(super) fn broadcast_op(number: u64) -> GeneratedOp {
+pub(super) fn broadcast_op(number: i64) -> GeneratedOp {
     GeneratedOp {
         f: "broadcast".into(),
         key: None,
@@ -29,7 +29,10 @@ pub(super) fn digest_op() -> GeneratedOp {
     }
 }
 
-pub(super) fn sync_op(remote_digest: &Value, remote_messages: Option<&BTreeSet<u64>>) -> GeneratedOp {
+pub(super) fn sync_op(
+    remote_digest: &Value,
+    remote_messages: Option<&BTreeSet<i64>>,
+) -> GeneratedOp {
     let list = json!(remote_messages);
     let request = Request::new("digest_sync").with("remote_digest", remote_digest.clone());
     GeneratedOp {

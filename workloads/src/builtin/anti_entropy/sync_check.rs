@@ -176,7 +176,7 @@ impl SyncCheck {
         };
 
         for item in items {
-            if let Some(element) = number::to_u64(item)
+            if let Some(element) = number::to_i64(item)
                 && let Some(id) = self.tracker.interner.get(element)
             {
                 list.set.insert(id);

@@ -77,9 +77,9 @@ struct NodeSets {
     synced: BitSet,
 }
 
-/// Iterates over the non-negative integers in a JSON array. Any other value has none.
-pub(super) fn parse_elements(list: &Value) -> impl Iterator<Item = u64> {
-    array_items(list).iter().filter_map(number::to_u64)
+/// Iterates over the integers in a JSON array. Any other value has none.
+pub(super) fn parse_elements(list: &Value) -> impl Iterator<Item = i64> {
+    array_items(list).iter().filter_map(number::to_i64)
 }
 
 /// Returns the set of those items of a JSON array that some client has sent.
@@ -112,7 +112,7 @@ impl SetTracker {
         let mut sent = BitSet::default();
         match op.f.as_str() {
             "broadcast" => {
-                if let Some(element) = number::to_u64(&op.value) {
+                if let Some(element) = number::to_i64(&op.value) {
                     sent.insert(self.interner.intern(element));
                 }
             }

@@ -11,6 +11,7 @@ use super::MAX_KEYS_PER_REQUEST;
 use super::final_reader::{FinalReader, LogExtent};
 use super::wire::{self, LIST, Offsets, POLL, SEND};
 use crate::builtin::op_fields::key_str;
+use crate::client::conflict::Conflict;
 use crate::client::generator::{ClientContext, GeneratedOp, Generator, RunSetup};
 use crate::client::key_pool::KeyPool;
 use crate::client::values::ValueGenerator;
@@ -59,6 +60,14 @@ impl KafkaGenerator {
             readers: Vec::new(),
         }
     }
+
+    fn send(&mut self, key: u64, slot: usize) -> GeneratedOp {
+        let key = key.to_string();
+        // Maelstrom never sends 0, and some programs use it to mean "no message".
+        let op = wire::send_op(&key, self.values.next_number(slot) + 1);
+        self.logs.entry(key).or_default().send_count += 1;
+        op
+    }
 }
 
 impl Consumer {
@@ -86,6 +95,28 @@ impl Consumer {
 }
 
 impl Generator for KafkaGenerator {
+    fn on_round_start(&mut self, _: usize) {
+        self.readers.clear();
+        // The last round has read the other logs to their end.
+        self.logs
+            .retain(|key, _| key.parse().is_ok_and(|key| self.pool.is_active(key)));
+    }
+
+    fn conflict_op(
+        &mut self,
+        conflict: &Conflict,
+        process: ClientContext,
+        random: &mut RandomStream,
+    ) -> Option<GeneratedOp> {
+        let Some([key]) = self.pool.conflict_keys(conflict) else {
+            return self.next(process, random);
+        };
+        Some(match conflict.competitor {
+            Some(_) => self.send(key, process.slot),
+            None => wire::list_op([key.to_string()].iter()),
+        })
+    }
+
     fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
         // The logs must be read again after the sends of a closing round.
         self.readers.clear();
@@ -96,11 +127,8 @@ impl Generator for KafkaGenerator {
         }
 
         if random.random_ratio(1, 2) {
-            let key = self.pool.sample_write_key(random).to_string();
-            // Maelstrom never sends 0, and some programs use it to mean "no message".
-            let op = wire::send_op(&key, self.values.next_number(process.slot) + 1);
-            self.logs.entry(key).or_default().send_count += 1;
-            return Some(op);
+            let key = self.pool.sample_write_key(random);
+            return Some(self.send(key, process.slot));
         }
 
         // The other half of the sampled operations are sends, so the probability is doubled here.

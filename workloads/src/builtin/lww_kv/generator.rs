@@ -6,11 +6,14 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use protocol::{Expected, Reply, Request, Shape, number};
 use serde_json::{Map, Value, json};
 
+use super::conflicts;
 use super::entry::{Entry, Timestamp};
 use super::keys::{Keys, MAIN_PHASE_TIE_KEY_COUNT, TIE_KEY_COUNT};
 use super::pool::EntryPool;
 use super::requests::{merge_op, read_op, write_op};
+use super::ties;
 use crate::builtin::op_fields::key_str;
+use crate::client::conflict::Conflict;
 use crate::client::generator::{ClientContext, GeneratedOp, Generator, RunSetup, ScriptError};
 use crate::client::steps::{ClientQueues, StepScheduler};
 use crate::client::values::ValueGenerator;
@@ -33,6 +36,7 @@ pub(super) struct LwwKvGenerator {
     active_keys: usize,
     /// The keys of a script, which replace `keys`.
     scripted_keys: BTreeSet<String>,
+    checks_ties: bool,
     /// Number of operations generated for each client slot.
     op_counts: Vec<u64>,
     values: ValueGenerator,
@@ -67,6 +71,7 @@ impl LwwKvGenerator {
             keys: Keys::new(setup.options.key_count),
             active_keys: usize::MAX,
             scripted_keys: BTreeSet::new(),
+            checks_ties: setup.options.is_check_enabled(ties::NAME),
             op_counts: vec![0; client_count],
             values: ValueGenerator::new(client_count),
             repeatable: BTreeMap::new(),
@@ -284,6 +289,18 @@ impl Generator for LwwKvGenerator {
         let repeated = repeats.then(|| self.repeatable.remove(&key)).flatten();
         let value = repeated.unwrap_or_else(|| self.values.next_string(process.slot, &key));
         Some(write_op(&key, &value))
+    }
+
+    fn conflict_op(
+        &mut self,
+        conflict: &Conflict,
+        _: ClientContext,
+        _: &mut RandomStream,
+    ) -> Option<GeneratedOp> {
+        let key = conflict.string_key();
+        let op = conflicts::request(conflict, &key, self.checks_ties);
+        self.keys.contested.insert(key);
+        Some(op)
     }
 
     fn scripted_op(

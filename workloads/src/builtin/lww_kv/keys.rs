@@ -1,5 +1,7 @@
 //! The keys of an `lww-kv` run, grouped by their role.
 
+use std::collections::BTreeSet;
+
 use crate::client::values::nth_key;
 
 /// Number of keys that only merges write.
@@ -25,6 +27,8 @@ pub(super) struct Keys {
     pub(super) ties: Vec<String>,
     /// Keys that are never written.
     pub(super) unwritten: Vec<String>,
+    /// The keys of the conflicts so far.
+    pub(super) contested: BTreeSet<String>,
 }
 
 impl Keys {
@@ -40,6 +44,7 @@ impl Keys {
             merge_only: names("merged-", MERGE_ONLY_KEY_COUNT),
             ties: names("tie-", TIE_KEY_COUNT),
             unwritten: names("never-", UNWRITTEN_KEY_COUNT),
+            contested: BTreeSet::new(),
         }
     }
 
@@ -50,6 +55,7 @@ impl Keys {
             .chain(&self.merge_only)
             .chain(&self.ties)
             .chain(&self.unwritten)
+            .chain(&self.contested)
     }
 }
 

@@ -1,5 +1,6 @@
 //! The `lww-kv` workload: a last-write-wins key-value store, in which the greatest timestamp wins.
 
+mod conflicts;
 mod convergence;
 mod entry;
 mod generator;

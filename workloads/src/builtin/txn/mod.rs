@@ -9,6 +9,7 @@ use checker::history::{OpError, Val};
 use protocol::{Expected, Reply, Request, Shape};
 use serde_json::{Value, json};
 
+use crate::client::conflict::Conflict;
 use crate::client::generator::{
     ClientContext, GeneratedOp, Generator, GeneratorFactory, OpOutcome, RunSetup,
     default_interpret_response,
@@ -16,6 +17,9 @@ use crate::client::generator::{
 use crate::client::key_pool::KeyPool;
 use crate::client::values::ValueGenerator;
 use crate::random::RandomStream;
+
+/// The most micro-operations in a transaction of a conflict.
+const CONFLICT_LENGTH: u32 = 3;
 
 /// Returns the generator constructor for a transactional model, or `None` for other models.
 pub(crate) fn generator_for(model: ModelKind) -> Option<GeneratorFactory> {
@@ -82,6 +86,10 @@ impl TxnGenerator {
         }
 
         let key = self.pool.sample_write_key(random);
+        self.write_micro_op(key, slot)
+    }
+
+    fn write_micro_op(&mut self, key: u64, slot: usize) -> Value {
         self.written_keys.insert(key);
         // Maelstrom never writes 0, and some programs treat it as "no value".
         let value = self.values.next_number(slot) + 1;
@@ -123,6 +131,32 @@ impl Generator for TxnGenerator {
         let micro_ops = (0..length)
             .map(|_| self.generate_micro_op(process.slot, random))
             .collect();
+        Some(txn_op(micro_ops))
+    }
+
+    fn conflict_op(
+        &mut self,
+        conflict: &Conflict,
+        process: ClientContext,
+        random: &mut RandomStream,
+    ) -> Option<GeneratedOp> {
+        let is_possible = !self.has_scans && self.max_length >= CONFLICT_LENGTH;
+        let keys = is_possible.then(|| self.pool.conflict_keys(conflict));
+        let Some([first, second]) = keys.flatten() else {
+            return self.next(process, random);
+        };
+
+        let slot = process.slot;
+        let mut micro_ops = vec![read_micro_op(first), read_micro_op(second)];
+        if let Some(position) = conflict.competitor {
+            let [own, other] = [[first, second], [second, first]][position % 2];
+            // These risk a lost update, a write skew and a write cycle.
+            match conflict.shared("kind").below(3) {
+                0 => micro_ops.push(self.write_micro_op(first, slot)),
+                1 => micro_ops.push(self.write_micro_op(own, slot)),
+                _ => micro_ops = Vec::from([own, other].map(|key| self.write_micro_op(key, slot))),
+            }
+        }
         Some(txn_op(micro_ops))
     }
 

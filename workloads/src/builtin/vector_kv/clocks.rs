@@ -8,6 +8,7 @@
 use checker::models::VectorClock;
 
 use super::keys::KeyState;
+use crate::client::conflict::{Conflict, MAX_COMPETITORS};
 use crate::random::RandomStream;
 
 /// Maximum number of entries in a clock.
@@ -18,6 +19,17 @@ const MAX_SIBLINGS: usize = 5;
 const MAX_SEARCH_DISTANCE: u64 = 32;
 /// Upper bound for an entry of a clock. No run reaches it, and arithmetic near it cannot overflow.
 const MAX_ENTRY_VALUE: u64 = 1 << 53;
+
+/// Two entries of the clocks that compete in a conflict. Their digits, sums or sets are equal, or
+/// their order as strings is wrong.
+const TWINS: [[[u64; 2]; MAX_COMPETITORS]; 6] = [
+    [[1, 11], [11, 1], [6, 6]],
+    [[1, 23], [12, 3], [123, 0]],
+    [[9, 1], [10, 1], [100, 1]],
+    [[2, 10], [10, 2], [9, 9]],
+    [[0, 1], [1, 0], [1, 1]],
+    [[1 << 24, 1], [(1 << 24) + 1, 0], [(1 << 24) + 1, 1]],
+];
 
 /// Generates the clocks of one client.
 #[derive(Debug, Clone, Copy)]
@@ -61,6 +73,20 @@ impl ClockGenerator {
             _ => None,
         };
         clock.unwrap_or_else(|| self.dominate_stored(key, random))
+    }
+
+    /// Returns the clock of a competitor in `conflict`.
+    pub(super) fn twin(&self, conflict: &Conflict) -> VectorClock {
+        let random = &mut conflict.shared("clocks");
+        let twins = *random.choose(&TWINS).expect("there are some");
+        let mut positions = Vec::from_iter(0..self.entries);
+        random.shuffle(&mut positions);
+
+        let mut clock = vec![0; self.entries];
+        for (position, entry) in positions.into_iter().zip(conflict.deal(twins)) {
+            clock[position] = entry;
+        }
+        VectorClock(clock)
     }
 
     /// Returns a clock that dominates all clocks believed to be stored.

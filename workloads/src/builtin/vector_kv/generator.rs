@@ -1,7 +1,7 @@
 //! Generates `vector-kv` operations: gets, resolves, and puts with dominating, dominated and
 //! concurrent clocks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use checker::history::{ErrorName, OpError};
 use checker::models::VectorClock;
@@ -14,6 +14,7 @@ use super::keys::{CONTESTED_KEY, KeySpace, KeyState, is_shared};
 use super::requests::{expected_status, get_op, parse_get_response, parse_put_response, write_op};
 use super::wire::{Sibling, is_rejection_code};
 use crate::builtin::op_fields::key_str;
+use crate::client::conflict::Conflict;
 use crate::client::generator::{
     ClientContext, GeneratedOp, Generator, OpOutcome, RunSetup, ScriptError,
     default_interpret_response,
@@ -31,6 +32,8 @@ pub(super) struct VectorKvGenerator {
     active_keys: usize,
     /// The keys of a script, each with the clocks of its writes.
     scripted_clocks: BTreeMap<String, Vec<VectorClock>>,
+    /// The keys that conflicts have written.
+    conflict_keys: BTreeSet<String>,
     key_states: BTreeMap<String, KeyState>,
     slots: Vec<ClientState>,
     values: ValueGenerator,
@@ -63,6 +66,7 @@ impl VectorKvGenerator {
             keys: KeySpace::new(clients, nodes),
             active_keys: usize::MAX,
             scripted_clocks: BTreeMap::new(),
+            conflict_keys: BTreeSet::new(),
             key_states: BTreeMap::new(),
             slots: (0..clients).map(|_| ClientState::default()).collect(),
             values: ValueGenerator::new(clients),
@@ -150,6 +154,7 @@ impl VectorKvGenerator {
         keys.retain(|key| self.key_states.contains_key(key));
         if slot < self.reader_count() {
             keys.extend(self.scripted_clocks.keys().cloned());
+            keys.extend(self.conflict_keys.iter().cloned());
         }
         keys
     }
@@ -171,7 +176,8 @@ impl VectorKvGenerator {
             let has_siblings = self
                 .final_read(&key, node)
                 .is_some_and(|clocks| clocks.len() > 1);
-            if is_assigned && has_siblings && key != CONTESTED_KEY && self.has_agreement(&key) {
+            let is_contested = key == CONTESTED_KEY || self.conflict_keys.contains(&key);
+            if is_assigned && has_siblings && !is_contested && self.has_agreement(&key) {
                 resolves.push(key);
             }
         }
@@ -255,6 +261,33 @@ impl Generator for VectorKvGenerator {
             0..4 => get_op(&key),
             _ => self.put(&key, process.slot, random),
         })
+    }
+
+    fn conflict_op(
+        &mut self,
+        conflict: &Conflict,
+        process: ClientContext,
+        _: &mut RandomStream,
+    ) -> Option<GeneratedOp> {
+        // A key of a single node is checked exactly.
+        let key = match self.nodes {
+            1 => format!("n0-{}", conflict.string_key()),
+            _ => conflict.string_key(),
+        };
+        if conflict.competitor.is_none() {
+            return Some(get_op(&key));
+        }
+
+        let clock = self.clock_generator(process.slot).twin(conflict);
+        let has_equal_values = conflict.shared("values").random_ratio(1, 3);
+        let value = if has_equal_values {
+            "repeated".to_owned()
+        } else {
+            conflict.twin_string()
+        };
+        let op = write_op("kv_put", "kv_put_ok", &key, &value, &clock);
+        self.conflict_keys.insert(key);
+        Some(op)
     }
 
     fn scripted_op(

@@ -5,6 +5,7 @@
 
 mod faults;
 mod shortened;
+mod tasks;
 
 use std::collections::BTreeSet;
 
@@ -22,6 +23,7 @@ use crate::options::RunOptions;
 use crate::timeline::{FaultTimeline, PermanentFaults};
 use crate::workload::scenario::{Layout, Scenario};
 use faults::FaultCoverage;
+use tasks::UnfinishedTasks;
 
 const NAME: &str = "coverage";
 
@@ -45,6 +47,9 @@ pub(super) struct Coverage<'a> {
     needs_faults: bool,
     /// The description of the scheduled faults that never started, if there are any.
     unstarted_faults: Option<String>,
+    /// Whether the programs are a submission, which fails if it keeps a fault from starting.
+    pub(super) is_graded: bool,
+    tasks: UnfinishedTasks,
     /// Sentences about the parts of the test that the options leave out.
     omissions: String,
     /// The optional checks that had nothing to examine.
@@ -96,6 +101,8 @@ impl<'a> Coverage<'a> {
             idle_checks: Vec::new(),
             event_count: 0,
             unstarted_faults: None,
+            is_graded: false,
+            tasks: UnfinishedTasks::new(layout),
             unsent_words,
             scenario,
             attempted: 0,
@@ -106,6 +113,7 @@ impl<'a> Coverage<'a> {
     pub(super) fn on_event(&mut self, event: &Event) {
         self.event_count += 1;
         self.faults.on_event(event);
+        self.tasks.on_event(event);
         if let Some(timer) = &mut self.recovery {
             timer.on_event(event);
         }
@@ -212,6 +220,15 @@ impl<'a> Coverage<'a> {
         matched_rules: &[String],
         others: &[CheckResult],
     ) -> Option<CheckResult> {
+        let has_failed = |check: &CheckResult| check.verdict() == Verdict::Invalid;
+        if self.unstarted_faults.is_some()
+            && self.is_graded
+            && !others.iter().any(has_failed)
+            && let Some(anomaly) = self.tasks.find_early_failure()
+        {
+            return Some(CheckResult::from_anomaly(NAME, anomaly));
+        }
+
         let result = if let Some(reason) = &self.unstarted_faults {
             CheckResult::untested(NAME, reason)
         } else if let Some(result) = self.untested_result() {

@@ -1,6 +1,7 @@
 //! Validated operation definitions, with the defaults of their models applied.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 use checker::ModelKind;
 use checker::interface::Function;
@@ -16,6 +17,9 @@ use crate::syntax::toml_file::single_line;
 /// Built-in variables, which Splitbrain provides.
 pub(super) const BUILTIN_VARIABLES: [&str; 4] = ["client", "node", "nodes", "topology"];
 
+/// For some variables, all integers that the rules allow.
+pub(super) type Domains = BTreeMap<String, RangeInclusive<i64>>;
+
 /// All requests that the clients of a workload send.
 #[derive(Debug, Default)]
 pub(crate) struct Operations {
@@ -28,6 +32,7 @@ pub(crate) struct Operations {
     /// The path of the program that implements the model, if it is not built in.
     pub(crate) custom_model: Option<String>,
     pub(crate) ops: Vec<OpDef>,
+    pub(super) domains: Domains,
 }
 
 /// The definition of a client operation.

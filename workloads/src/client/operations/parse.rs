@@ -27,6 +27,7 @@ impl Operations {
         common: &RawOpSettings,
         raw: &BTreeMap<String, RawOp>,
         sources: &BTreeMap<String, Value>,
+        domains: &BTreeMap<String, String>,
     ) -> Self {
         let custom_model = common.model.as_deref().filter(|name| is_model_path(name));
         let model = match &common.model {
@@ -53,6 +54,7 @@ impl Operations {
             peer_clients.extend(op.client_names.iter().cloned());
         }
 
+        let domains = variables::parse_domains(&mut file.cursor("domain"), domains, &ops);
         let cursor = &mut file.cursor("workload");
         let operations = Self {
             setup: common.parse_setup(cursor),
@@ -60,6 +62,7 @@ impl Operations {
             peer_clients: peer_clients.into_iter().collect(),
             custom_model: custom_model.map(single_line),
             ops,
+            domains,
         };
 
         if !file.has_errors() {

@@ -1,11 +1,13 @@
 //! Generates values for the variables in requests.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::RangeInclusive;
 
 use checker::ModelKind;
 use serde_json::{Value, json};
 
-use crate::client::values::{ValueGenerator, nth_key, random_phrase};
+use crate::client::conflict::Conflict;
+use crate::client::values::{USUAL_NUMBERS, ValueGenerator, nth_key, random_phrase};
 use crate::random::RandomStream;
 use crate::syntax::pattern::{OwnedBindings, VarName, to_plain_string};
 
@@ -67,6 +69,12 @@ pub(super) fn canonical_name(name: &str) -> &str {
     }
 }
 
+/// Parses a range such as `1..9`, which includes both bounds.
+pub(super) fn parse_range(text: &str) -> Option<(i64, i64)> {
+    let (low, high) = text.split_once("..")?;
+    Some((low.parse().ok()?, high.parse().ok()?)).filter(|(low, high)| low <= high)
+}
+
 impl ValueSource {
     /// Parses a value source from a workload file.
     ///
@@ -111,11 +119,7 @@ impl ValueSource {
 
     /// Parses the name of a source, or a range such as `1..9`.
     fn parse_name(text: &str) -> Result<Self, String> {
-        if let Some((low, high)) = text.split_once("..")
-            && let Ok(low) = low.parse::<i64>()
-            && let Ok(high) = high.parse::<i64>()
-            && low <= high
-        {
+        if let Some((low, high)) = parse_range(text) {
             return Ok(Self::Range(low, high));
         }
 
@@ -186,6 +190,19 @@ impl ValueSource {
         })
     }
 
+    /// Samples a value, unless the source has to remember what it has given out.
+    fn sample_stateless(&self, random: &mut RandomStream) -> Option<Value> {
+        match self {
+            Self::Range(low, high) => {
+                let width = high.abs_diff(*low).saturating_add(1);
+                Some(low.wrapping_add_unsigned(random.below(width)).into())
+            }
+            Self::OneOf(values) => random.choose(values).cloned(),
+            Self::Constant(value) => Some(value.clone()),
+            _ => None,
+        }
+    }
+
     pub(super) fn draws_keys(&self) -> bool {
         match self {
             Self::Key | Self::Index => true,
@@ -197,6 +214,16 @@ impl ValueSource {
     /// Returns whether the source takes its values directly from earlier operations.
     pub(super) fn reuses_values(&self) -> bool {
         matches!(self, Self::Seen | Self::Inherited | Self::Last)
+    }
+
+    /// Returns whether it can draw from the unique integers.
+    fn has_unique_numbers(&self) -> bool {
+        match self {
+            Self::Mostly { mostly, seldom } => {
+                mostly.has_unique_numbers() || seldom.has_unique_numbers()
+            }
+            _ => *self == Self::Number,
+        }
     }
 
     pub(super) fn is_number(&self) -> bool {
@@ -213,6 +240,8 @@ pub(super) struct ValueSampler {
     counts: BTreeMap<(usize, VarName), u64>,
     /// The recent successful operations on each key, oldest first.
     seen: BTreeMap<String, VecDeque<Record>>,
+    /// The unique integers that conflicts have used.
+    used_twins: BTreeSet<i64>,
 }
 
 /// The variables of a successful operation.
@@ -234,6 +263,7 @@ impl ValueSampler {
             values: ValueGenerator::new(clients),
             counts: BTreeMap::new(),
             seen: BTreeMap::new(),
+            used_twins: BTreeSet::new(),
         }
     }
 
@@ -260,18 +290,67 @@ impl ValueSampler {
             }
             ValueSource::Key => self.sample_key(slot, name, random).into(),
             ValueSource::Index => random.below(self.key_count).into(),
-            ValueSource::Range(low, high) => {
-                let width = high.abs_diff(*low).saturating_add(1);
-                low.wrapping_add_unsigned(random.below(width)).into()
+            ValueSource::Range(..) | ValueSource::OneOf(_) | ValueSource::Constant(_) => {
+                source.sample_stateless(random)?
             }
-            ValueSource::OneOf(values) => random.choose(values)?.clone(),
-            ValueSource::Constant(value) => value.clone(),
             ValueSource::Mostly { mostly, seldom } => {
                 let is_seldom = random.random_ratio(1, 16);
                 let choice = if is_seldom { seldom } else { mostly };
                 self.sample(choice, slot, name, bindings, random)?
             }
         })
+    }
+
+    /// Returns the value of a variable that names the object of `conflict`, or `None` if its source
+    /// cannot give two requests the same one. Unless it `is_fresh`, other requests use it too.
+    pub(super) fn sample_object(
+        &self,
+        source: &ValueSource,
+        name: &VarName,
+        conflict: &Conflict,
+        domain: Option<&RangeInclusive<i64>>,
+        is_fresh: bool,
+    ) -> Option<Value> {
+        let number = conflict.number;
+        let usual = number % self.key_count;
+        Some(match source {
+            ValueSource::Count => (number + 1).into(),
+            ValueSource::Key if is_fresh && self.has_fresh_keys => {
+                nth_key((MAX_FRESH_KEYS + number) as usize).into()
+            }
+            ValueSource::Key => nth_key(usual as usize).into(),
+            ValueSource::Index => {
+                let next = (self.key_count + number) as i64;
+                let is_allowed = is_fresh && domain.is_some_and(|domain| domain.contains(&next));
+                if is_allowed { next } else { usual as i64 }.into()
+            }
+            _ => source.sample_stateless(&mut conflict.shared(name))?,
+        })
+    }
+
+    /// Returns a value that resembles those of the other competitors, or `None` if the variable is
+    /// to be drawn as usual.
+    pub(super) fn sample_twin(
+        &mut self,
+        source: &ValueSource,
+        name: &VarName,
+        conflict: &Conflict,
+        domain: Option<&RangeInclusive<i64>>,
+    ) -> Option<Value> {
+        let shared = &mut conflict.shared(name);
+        if let Some(domain) = domain
+            && source.is_number()
+        {
+            let twin = conflict.twin_integer(domain);
+            let is_allowed = !source.has_unique_numbers()
+                || (!USUAL_NUMBERS.contains(&twin) && self.used_twins.insert(twin));
+            is_allowed.then(|| twin.into())
+        } else if *source == ValueSource::Text && canonical_name(name) == "value" {
+            Some(conflict.twin_string().into())
+        } else {
+            let are_equal = shared.random_ratio(1, 2);
+            source.sample_stateless(shared).filter(|_| are_equal)
+        }
     }
 
     fn sample_key(&mut self, slot: usize, name: &VarName, random: &mut RandomStream) -> String {

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::definition::{BUILTIN_VARIABLES, OpDef, Variables, predecessors};
+use super::definition::{BUILTIN_VARIABLES, Domains, OpDef, Variables, predecessors};
 use super::exchange::ResponseKind;
 use super::raw::RawOp;
-use super::sources::{ValueSource, canonical_name};
+use super::sources::{ValueSource, canonical_name, parse_range};
 use crate::syntax::pattern::raw::validate_operands;
 use crate::syntax::pattern::{Pattern, VarName};
 use crate::syntax::toml_file::{TableCursor, TomlFile};
@@ -85,6 +85,28 @@ fn parse_sources(cursor: &mut TableCursor<'_, '_>, raw: &BTreeMap<String, Value>
         sources.insert(name.clone(), source);
     }
     sources
+}
+
+/// Parses the `[domain]` table. Each of its variables must be one that `ops` draw as an integer.
+pub(super) fn parse_domains(
+    cursor: &mut TableCursor<'_, '_>,
+    raw: &BTreeMap<String, String>,
+    ops: &[OpDef],
+) -> Domains {
+    let mut domains = Domains::new();
+    for (name, text) in raw {
+        let mut sources = ops.iter().flat_map(|op| &op.variables.sources);
+        if !sources.any(|(drawn, source)| drawn == name && source.is_number()) {
+            let error = format!("no request draws \"{{{name}}}\" as an integer: remove this key");
+            cursor.error(name, error);
+        } else if let Some((low, high)) = parse_range(text) {
+            domains.insert(name.clone(), low..=high);
+        } else {
+            let error = format!("expected a range such as \"-100..100\", but got {text:?}");
+            cursor.error(name, error);
+        }
+    }
+    domains
 }
 
 /// Reports the sources in an operation's `draw` table that none of its variables uses.

@@ -126,7 +126,7 @@ impl Scenario {
 
         match key {
             "availability" | "concurrency" | "max_latency_max" | "max_latency_median"
-            | "max_msgs_per_op" | "rate" | "timeout"
+            | "max_msgs_per_op" | "rate" | "rounds" | "timeout"
                 if !has_workload =>
             {
                 Some("the scenario has no workload")
@@ -170,7 +170,6 @@ impl Scenario {
     #[must_use]
     pub fn has_rounds(&self, options: &RunOptions) -> bool {
         options.rounds.is_some()
-            && self.workload.requires_convergence()
             && self.scenario_reason("rounds").is_none()
             && self.round_reason("rounds", options).is_none()
     }
@@ -310,7 +309,6 @@ impl Workload {
                 let level = levels.iter().find(|&&level| !self.supports_level(level))?;
                 &format!("cannot be checked against the level {}", level.as_str())
             }
-            "rounds" if !self.requires_convergence() => "does not require convergence",
             "key_count" if !self.generator_reads(key) => "has no adjustable number of keys",
             "max_writes_per_key" if !self.generator_reads(key) => "does not retire keys",
             "max_txn_length" if !self.generator_reads(key) => "has no transactions",

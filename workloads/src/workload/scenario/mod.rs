@@ -7,6 +7,7 @@
 //! - `tables`, `requests`, `faults`, `checks`: the tables of the file.
 //! - `placement`, `clients`, `start_order`: turn the processes and clients into a [`Layout`].
 //! - `ignored_options`: the run options that have no effect on a scenario.
+//! - `search`: the clusters on which rounds search for failures.
 //! - `command`: the scenario of a project's own test command.
 //! - `shipped`: the read-only files that a scenario brings for its own processes.
 //! - `project_paths`: the files that it expects in the project.
@@ -29,6 +30,7 @@ mod parse;
 mod placement;
 mod project_paths;
 mod requests;
+mod search;
 mod shipped;
 mod start_order;
 mod tables;
@@ -63,6 +65,7 @@ pub use layout::{ClientSpec, Layout, PROBE_NAME, ProcessSpec, Role, Target, Vict
 pub(crate) use parse::parse;
 pub(crate) use requests::RawRequest;
 pub use requests::ScriptedRequest;
+pub(crate) use search::Cluster;
 pub use shipped::{AmbiguousFile, FILES_VARIABLE, FileUser};
 pub use tables::{Adapter, ExitPolicy, NodeFile, NodeFilter, PrepareStep, Process, TaskPhase};
 pub(crate) use tables::{Client, Redirect};

@@ -5,6 +5,7 @@ use protocol::{Body, Expected, Reply, Request};
 use serde_json::Value;
 
 use super::{BoundOp, TemplateGenerator, build_request};
+use crate::client::conflict::Conflict;
 use crate::client::generator::{
     ClientContext, GeneratedOp, Generator, OpOutcome, ScriptError, default_interpret_response,
 };
@@ -66,6 +67,10 @@ impl Generator for TemplateGenerator<'_> {
         for slot in &mut self.slots {
             slot.final_ops = None;
         }
+        // The last round has read them. Only replicas that must converge are compared on all.
+        if !self.keys.is_empty() && !self.workload.requires_convergence() {
+            self.keys.clear();
+        }
     }
 
     fn next(&mut self, process: ClientContext, random: &mut RandomStream) -> Option<GeneratedOp> {
@@ -77,6 +82,22 @@ impl Generator for TemplateGenerator<'_> {
         let index = self.choose_independent_op(process.slot, random)?;
         let inherited = OwnedBindings::default();
         self.start_op(BoundOp::unbound(index), inherited, process, random)
+    }
+
+    fn conflict_op(
+        &mut self,
+        conflict: &Conflict,
+        process: ClientContext,
+        random: &mut RandomStream,
+    ) -> Option<GeneratedOp> {
+        self.drain_budget += 1;
+        self.start_follow_up(process, random)
+            .or_else(|| self.start_conflict_op(conflict, process, random))
+    }
+
+    fn has_follow_up(&self, slot: usize) -> bool {
+        let last_op = self.slots[slot].last_ok.as_ref();
+        last_op.is_some_and(|op| self.candidates(Some(op.index), slot).next().is_some())
     }
 
     fn scripted_op(

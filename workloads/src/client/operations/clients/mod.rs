@@ -1,5 +1,6 @@
 //! The generator for all workloads with declarative operations.
 
+mod conflicts;
 mod generator;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -7,23 +8,27 @@ use std::collections::{BTreeMap, VecDeque};
 use protocol::{Reply, Request};
 use serde_json::Value;
 
-use super::definition::{FinalMode, OpDef, Operations};
+use super::definition::{Domains, FinalMode, OpDef, Operations};
 use super::functions::ValueShape;
 use super::sources::{ValueSampler, ValueSource, canonical_name};
 use crate::client::generator::{ClientContext, GeneratedOp, OpOutcome, RunSetup};
 use crate::random::{RandomStream, Seed};
 use crate::syntax::pattern::{OwnedBindings, Pattern, to_plain_string};
+use crate::workload::Workload;
 
 /// Generates client requests from operation definitions and interprets the responses.
 pub(crate) struct TemplateGenerator<'a> {
+    workload: &'a Workload,
     operations: &'a Operations,
+    /// A lenient run has none, because Maelstrom sends only small values.
+    domains: Option<&'a Domains>,
     node_ids: Vec<String>,
     reader_count: usize,
     /// The values of `{nodes}` and `{topology}`.
     builtins: OwnedBindings,
     sampler: ValueSampler,
     slots: Vec<ClientState>,
-    /// The keys used so far, by their string form.
+    /// The keys that the final phase reads, by their string form.
     keys: BTreeMap<String, Value>,
     /// The random stream for final reads and lease expiries, which have no client stream.
     fallback_random: RandomStream,
@@ -76,7 +81,8 @@ struct ClientState {
 }
 
 impl<'a> TemplateGenerator<'a> {
-    pub(crate) fn new(operations: &'a Operations, setup: &RunSetup<'_>) -> Self {
+    pub(crate) fn new(workload: &'a Workload, setup: &RunSetup<'_>) -> Self {
+        let operations = &*workload.operations;
         let clients = setup.options.client_count();
         let peers = operations.peer_clients.iter().take(clients);
         let nodes = setup.node_ids.iter().chain(peers);
@@ -94,7 +100,9 @@ impl<'a> TemplateGenerator<'a> {
         }
 
         Self {
+            workload,
             operations,
+            domains: (!setup.options.lenient).then_some(&operations.domains),
             node_ids: setup.node_ids.to_vec(),
             reader_count: setup.reader_count(),
             builtins: OwnedBindings::from_iter([
