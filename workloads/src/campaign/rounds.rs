@@ -9,6 +9,8 @@ use crate::workload::scenario::{Cluster, Scenario};
 
 /// The rounds of a run. Starting the nodes costs about as much as five of them.
 const ROUNDS: u32 = 30;
+/// The batches of a run of servers, whose restarts are expensive.
+const SERVER_BATCHES: u32 = 6;
 
 /// The range of the longest round, as a multiple of the usual one.
 const LENGTH_FACTORS: (f64, f64) = (0.25, 1.5);
@@ -47,7 +49,11 @@ impl MatrixCell {
         };
         let shaped = RunOptions {
             nemesis: nemesis.clone(),
-            rounds: Some(ROUNDS),
+            rounds: Some(if has_server_batches(scenario) {
+                SERVER_BATCHES
+            } else {
+                ROUNDS
+            }),
             time_limit: time_limit * self.timing.time_scale(),
             nemesis_target,
             nemesis_delay: None,
@@ -97,10 +103,21 @@ impl MatrixCell {
     }
 }
 
+/// Returns whether the nodes are servers, and their rounds test no convergence of replicas.
+fn has_server_batches(scenario: &Scenario) -> bool {
+    let has_replicas = scenario.options.node_count > 1 && scenario.workload.requires_convergence();
+    scenario.has_network() && !has_replicas
+}
+
 /// Returns the probability that a run with these options gets rounds.
 fn share_of_rounds(scenario: &Scenario, drawn: &RunOptions) -> f64 {
     let workload = &scenario.workload;
-    if drawn.explore.is_some() || workload.is_transactional() {
+    if scenario.has_network() && drawn.explore.is_some() {
+        // Exploration makes the idle time of servers expensive.
+        0.0
+    } else if has_server_batches(scenario) {
+        0.25
+    } else if drawn.explore.is_some() || workload.is_transactional() {
         // Races and anomalies of isolation also need steady contention.
         0.5
     } else if workload.requires_convergence() {

@@ -268,6 +268,7 @@ fn build_standalone(file: &mut TomlFile<'_>, name: &str, raw: &WorkloadFile) -> 
         variants: VariantTables::new(),
         availability: availability::default_rule(&operations),
         faults: Fault::defaults(),
+        lists_faults: header.faults.is_some(),
         node_counts: None,
         base: None,
         operations,

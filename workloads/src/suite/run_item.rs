@@ -138,11 +138,11 @@ impl RawRun {
             if let Err(error) = scenario.workload.validate_check_names(&run.options.without) {
                 cursor.error("without", error.to_string());
             }
-            if run.options.rounds.is_some() && run.options.validate().is_ok() {
-                run.plan_search(&scenario, &|key| cursor.contains_key(key));
-            }
             if is_valid {
                 scenario.reject_ignored_options(cursor, &run.options, Scope::Run);
+            }
+            if run.options.rounds.is_some() && run.options.validate().is_ok() {
+                run.plan_search(&scenario, &|key| cursor.contains_key(key));
             }
         }
         run

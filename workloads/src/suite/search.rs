@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::{Item, ItemKind, RunItem, Seeds};
+use crate::fault::Fault;
 use crate::loader::scenarios::{resolve_scenario, scenario_of};
 use crate::options::RunOptions;
 use crate::random::Seed;
@@ -19,11 +20,20 @@ const PREFERRED_NODES: usize = 3;
 pub(super) fn item_for(workload: &Arc<Workload>) -> Option<Item> {
     let scenario = scenario_of(workload);
     let defaults = scenario.run_options();
+    // A grade never guesses that a program must resend messages or keep its data. Any program meets
+    // slow links and slow nodes.
+    let mut nemesis = Vec::new();
+    if !workload.states_faults() {
+        nemesis = [&defaults.nemesis[..], &[Fault::Delay, Fault::Pause]].concat();
+        nemesis.retain(|&fault| scenario.is_affected_by(fault, defaults.node_count));
+        nemesis.sort_unstable();
+        nemesis.dedup();
+    }
+
     let options = RunOptions {
         rounds: Some(ROUNDS),
         time_limit: scenario.longest_round_s(&defaults),
-        // Each round draws from all faults that the workload lists.
-        nemesis: Vec::new(),
+        nemesis,
         ..defaults
     };
     if !scenario.has_rounds(&options) || workload.checks.iter().any(|check| check.name == ID) {
@@ -46,6 +56,12 @@ impl RunItem {
     /// Chooses the clusters of an item with rounds, and a fixed seed for each. A grade never
     /// guesses a size: it takes those that the workload states.
     pub(super) fn plan_search(&mut self, scenario: &Scenario, is_given: &dyn Fn(&str) -> bool) {
+        // A single node survives a crash only if it keeps its data, which the rules must ask for.
+        let is_alone = self.options.node_count == 1 && scenario.has_only_workload();
+        if is_alone && self.options.nemesis.is_empty() && !scenario.workload.states_faults() {
+            self.options.nemesis.push(Fault::Pause);
+        }
+
         let options = &self.options;
         let stated = scenario.stated_node_counts();
         let stated = stated.filter(|_| !is_given("node_count"));

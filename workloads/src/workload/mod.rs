@@ -80,6 +80,8 @@ pub struct Workload {
     pub availability: AvailabilityRule,
     /// The faults that a correct program must survive. Rounds and campaigns draw from them.
     pub faults: Vec<Fault>,
+    /// Whether its file lists `faults`.
+    pub(crate) lists_faults: bool,
     /// The numbers of nodes with which a correct program must work, if the file states them.
     pub node_counts: Option<Vec<usize>>,
     /// The built-in workload whose messages this one uses: the one that it extends, or itself.
@@ -105,6 +107,7 @@ impl Workload {
             variants: VariantTables::new(),
             availability: AvailabilityRule::default(),
             faults: Fault::defaults(),
+            lists_faults: false,
             node_counts: None,
             base: None,
             operations: Arc::default(),
@@ -162,6 +165,11 @@ impl Workload {
     #[must_use]
     pub fn has_custom_init(&self) -> bool {
         self.operations.init.is_some()
+    }
+
+    /// Returns whether the rules state [`Self::faults`]. Otherwise those are only a default.
+    pub(crate) fn states_faults(&self) -> bool {
+        self.lists_faults || self.base.is_some()
     }
 
     /// Returns whether a run ends with reads.

@@ -16,6 +16,8 @@ const MAX_DELAY_MS: f64 = 5000.0;
 const DELAY_RANGE: f64 = 50.0;
 /// The range of the time in which the conflicts of a batch start, as a multiple of its latency.
 const BATCH_HOPS: (f64, f64) = (1.0, 4.0);
+/// The ratio of the highest latency of a slow link to the lowest.
+const SLOW_LINK_RANGE: f64 = 15.0;
 /// The time for which an instant restart keeps a node down. Most messages in flight outlast it.
 /// No real process returns sooner, so a program may count on a new millisecond.
 const INSTANT_DOWNTIME_NS: u64 = 2 * NS_PER_MS;
@@ -66,9 +68,12 @@ impl Plan {
     /// Draws the faults of the batch at `index`. Those that decide about each message give every
     /// conflict a chance of its own, so most batches have them throughout. The others take turns.
     fn draw_batch_faults(&self, index: usize, kinds: &[Fault]) -> Vec<PlannedFault> {
-        let (per_message, others): (Vec<Fault>, Vec<Fault>) = kinds
-            .iter()
-            .partition(|kind| matches!(kind, Fault::Loss | Fault::Duplicate | Fault::Reorder));
+        let (per_message, others): (Vec<Fault>, Vec<Fault>) = kinds.iter().partition(|kind| {
+            matches!(
+                kind,
+                Fault::Loss | Fault::Duplicate | Fault::Reorder | Fault::Delay
+            )
+        });
         let round = &self.rounds[index];
         let seed = round.seed(self.seed);
         let random = &mut seed.stream("faults");
@@ -90,16 +95,22 @@ impl Plan {
             let is_drawn = match kind {
                 _ if others.contains(&kind) => has_turn(kind),
                 _ if self.rounds.len() < kinds.len() => true,
-                // A restart costs much, so no loss should end the conflicts before it.
-                Fault::Loss => !restarts_at_once && random.random_ratio(3, 4),
-                Fault::Reorder => restarts_at_once || random.random_ratio(3, 4),
+                // A restart costs much, so nothing should end the conflicts before it.
+                Fault::Loss => !restarts_at_once && random.random_ratio(1, 2),
+                Fault::Delay if kinds.contains(&Fault::Reorder) => {
+                    !restarts_at_once && random.random_ratio(1, 2)
+                }
+                Fault::Delay | Fault::Reorder => restarts_at_once || random.random_ratio(3, 4),
                 _ => random.random_ratio(1, 2),
             };
             if !is_drawn {
                 continue;
             }
 
-            if per_message.contains(&kind) || kind == Fault::Delay {
+            if kind == Fault::Delay && !restarts_at_once && random.random_ratio(2, 3) {
+                faults.push(self.draw_slow_link(round, random));
+            }
+            if per_message.contains(&kind) {
                 faults.push(self.draw_network(round, kind, latency_ms, random));
             } else if is_crash(kind) && restarts_at_once {
                 faults.extend(self.draw_instant_restarts(round, kind, busy_ns, random));
@@ -134,6 +145,21 @@ impl Plan {
             end_ns: round.length_ns,
             ..fault
         }
+    }
+
+    /// Draws a link whose latency may be beyond the timeouts of a program. Its receiver then acts
+    /// on old news, while the other nodes go on.
+    fn draw_slow_link(&self, round: &Round, random: &mut RandomStream) -> PlannedFault {
+        let longest_ms = 1000.0 * self.options.time_limit;
+        let max_ms = longest_ms.min(self.options.nemesis_delay.unwrap_or(MAX_DELAY_MS));
+        let latency_ms = random.log_uniform(max_ms / SLOW_LINK_RANGE, max_ms).ceil() as u64;
+
+        let mut fault = self.draw_network(round, Fault::Delay, latency_ms, random);
+        if let FaultAction::Links { links, .. } = &mut fault.action {
+            random.shuffle(links);
+            links.truncate(1);
+        }
+        fault
     }
 
     /// Draws a few crashes within the first `busy_ns` of a round, mostly of a node without

@@ -48,8 +48,8 @@ pub(crate) struct RunFlags {
     #[arg(allow_negative_numbers = true)]
     time_limit: Option<f64>,
 
-    /// Search in N rounds, each with its own length, load and faults, and each followed by final
-    /// reads. For workloads that require convergence. --time-limit then limits each round.
+    /// Search in N rounds, each with its own load, conflicts and faults, and each followed by final
+    /// reads. --time-limit then limits each round.
     #[arg(long, value_name = "N")]
     rounds: Option<u32>,
 

@@ -45,7 +45,7 @@ impl Scenario {
         }
     }
 
-    pub(super) fn is_affected_by(&self, fault: Fault, node_count: usize) -> bool {
+    pub(crate) fn is_affected_by(&self, fault: Fault, node_count: usize) -> bool {
         match fault {
             Fault::Duplicate if self.transport != Some(Transport::Stdio) => false,
             Fault::Command => self.has_phase(TaskPhase::Fault),

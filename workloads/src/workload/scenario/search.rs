@@ -54,7 +54,8 @@ impl Scenario {
         self.has_only_workload() && !words.any(is_node_id)
     }
 
-    fn has_only_workload(&self) -> bool {
+    /// Returns whether the scenario adds no process, client or check to its workload.
+    pub(crate) fn has_only_workload(&self) -> bool {
         self.needs_bin() && !self.has_network() && self.clients.is_empty() && self.checks.is_empty()
     }
 
