@@ -1,5 +1,6 @@
 //! Correct solutions get all points, and subtle mistakes lose some.
 
+use serde_json::{Value, json};
 use support::test_env::TestEnv;
 use support::{require, sample};
 
@@ -16,7 +17,7 @@ fn assert_caught(env: &TestEnv, (suite, item): (&str, &str), edits: &[Edit], kin
 }
 
 #[test]
-fn correct_solutions_pass_forty_rounds_with_fixed_seeds() {
+fn correct_solutions_pass_on_every_cluster_with_fixed_seeds() {
     let env = require!(set_up(&[]));
     for suite in sample::select(["counter", "lww-kv", "vector-kv", "anti-entropy"], 4) {
         let grade = env.run_json(&format!("grade {suite} --seed 99 --bin {suite}.py"));
@@ -26,11 +27,22 @@ fn correct_solutions_pass_forty_rounds_with_fixed_seeds() {
         let search = items.iter().find(|item| item["id"] == "search").unwrap();
         let runs = search["runs"].as_array().expect("runs");
         assert_eq!(search["points"], 10);
+        let describe = |run: &Value| {
+            json!([
+                run["seed"],
+                run["options"]["node_count"],
+                run["stats"]["rounds"]
+            ])
+        };
         assert_eq!(
-            Vec::from_iter(runs.iter().map(|run| &run["seed"])),
-            ["0x1", "0x2"]
+            Value::from_iter(runs.iter().map(describe)),
+            json!([
+                ["0x1", 3, 20],
+                ["0x2", 2, 20],
+                ["0x3", 11, 2],
+                ["0x4", 1, 6]
+            ])
         );
-        assert!(runs.iter().all(|run| run["stats"]["rounds"] == 20));
     }
 }
 

@@ -1,11 +1,13 @@
 //! Tests the search in rounds, with real processes.
 //!
 //! - `grades`: the mistakes that the suites of the exercises must find.
+//! - `conflicts`: those that need competing requests, and workloads without convergence.
 //! - `reports`: what a student reads about them.
 //! - `campaigns`: default campaigns on correct and broken programs.
 //! - `runs`: the option `rounds` on each transport, and the end of random loss.
 
 mod campaigns;
+mod conflicts;
 mod grades;
 mod reports;
 mod runs;

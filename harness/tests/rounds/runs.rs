@@ -74,7 +74,7 @@ fn report_states_the_time_that_the_nodes_had() {
 fn rounds_are_refused_where_they_cannot_work() {
     let env = require!(set_up(&[]));
     for (flags, reason) in [
-        ("-w lin-kv", "does not require convergence"),
+        ("-w lin-kv --liveness majority", "never heal"),
         ("-w g-counter --rate 9", "each round draws its own load"),
         ("-w g-counter --nemesis none", "rounds then draw the faults"),
     ] {

@@ -96,6 +96,19 @@ mod tests {
         }
     }
 
+    #[test]
+    fn every_suite_has_a_search_with_all_checks() {
+        let defaults = crate::built_in_workloads().map(Suite::from_workload);
+        let defaults = defaults.filter(|suite| built_in(&suite.name).is_none());
+        for suite in suites().chain(defaults) {
+            let search = suite.items.iter().find(|item| item.id == "search");
+            assert_eq!(search.is_none(), repeats_maelstrom(&suite.name));
+            if let Some(ItemKind::Run(run)) = search.map(|item| &item.kind) {
+                assert!(run.options.without.is_empty(), "{}", suite.name);
+            }
+        }
+    }
+
     /// Estimates the seconds of run time that an item takes.
     fn duration_s(item: &Item) -> f64 {
         const BRIEF_S: f64 = 0.5;

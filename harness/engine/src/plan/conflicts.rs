@@ -137,3 +137,75 @@ impl Plan {
         turns
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::collections::{BTreeMap, BTreeSet};
+
+    use workloads::RunOptions;
+    use workloads::fault::Fault;
+    use workloads::options::Concurrency;
+
+    use super::*;
+
+    fn generate(seed: u64, node_count: usize, time_limit: f64) -> Plan {
+        let options = RunOptions {
+            workload: "lin-kv".to_owned(),
+            node_count,
+            concurrency: Concurrency::PerNode(8),
+            rounds: Some(20),
+            time_limit,
+            ..RunOptions::default()
+        };
+        Plan::generate(Vec::new(), Seed(seed), options).expect("a plan")
+    }
+
+    /// Returns the client and the time of each competitor, for all conflicts of `plan`.
+    fn list_competitors(plan: &Plan) -> Vec<Vec<(usize, u64)>> {
+        let mut conflicts = BTreeMap::<Seed, Vec<_>>::new();
+        for round in &plan.rounds {
+            let agendas = plan.agendas(round).expect("a batch");
+            for (client, turns) in agendas.iter().enumerate() {
+                let node = plan.layout.clients[client].nodes[0];
+                assert!(turns.is_empty() || !round.quiet_nodes.contains(&node));
+                assert!(turns.iter().is_sorted_by_key(|turn| turn.at_ns));
+                for turn in turns {
+                    if let Some(part) = turn.part.filter(|part| part.competitor.is_some()) {
+                        let competitors = conflicts.entry(part.seed).or_default();
+                        competitors.push((client, turn.at_ns));
+                    }
+                }
+            }
+        }
+        conflicts.into_values().collect()
+    }
+
+    #[test]
+    fn competitors_meet_on_one_node_or_several_and_at_once_or_apart() {
+        let mut kinds = BTreeSet::new();
+        for conflict in list_competitors(&generate(1, 3, 3.0)) {
+            let clients = BTreeSet::from_iter(conflict.iter().map(|(client, _)| client));
+            let nodes = BTreeSet::from_iter(conflict.iter().map(|(client, _)| client % 3));
+            let times = BTreeSet::from_iter(conflict.iter().map(|(_, at_ns)| at_ns));
+            assert_eq!(clients.len(), conflict.len());
+            kinds.insert((conflict.len(), nodes.len() == 1, times.len() == 1));
+        }
+
+        assert_eq!(kinds.len(), 8, "{kinds:?}");
+        assert!(kinds.iter().all(|(size, ..)| [2, 3].contains(size)));
+    }
+
+    #[test]
+    fn batches_are_valid_at_any_size_and_restart_nodes_at_once() {
+        for seed in 0..20 {
+            for (node_count, time_limit) in [(1, 0.001), (2, 3.0), (11, 1e6)] {
+                let plan = generate(seed, node_count, time_limit);
+                assert_eq!(plan.validate(), Ok(()));
+
+                let mut crashes = plan.faults.clone();
+                crashes.retain(|fault| matches!(fault.fault, Fault::Kill | Fault::Power));
+                assert!(crashes.iter().any(|fault| fault.duration_ms() <= 2));
+            }
+        }
+    }
+}

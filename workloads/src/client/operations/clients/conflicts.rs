@@ -111,3 +111,93 @@ impl TemplateGenerator<'_> {
         bindings
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::Value;
+
+    use super::*;
+    use crate::RunSetup;
+    use crate::loader::parse;
+    use crate::random::Seed;
+
+    /// Returns the requests of the three competitors in each of 100 conflicts. The request has a
+    /// `slot` and a `value`, and `tables` complete the workload.
+    fn list_conflicts(tables: &str) -> Vec<[Value; 3]> {
+        let op = "[op.put]\ninvoke = { type = 'put', slot = '{slot}', value = '{value}' }";
+        let workload = parse("test", &format!("{op}\n{tables}")).expect("a workload");
+        let options = &workload.options;
+        let node_ids = &options.node_ids();
+        let mut generator = workload.generator(&RunSetup { options, node_ids });
+
+        let random = &mut Seed(1).stream("ops");
+        let mut request = |number: u64, position: usize| {
+            let conflict = Conflict {
+                number,
+                seed: Seed(number),
+                competitor: Some(position),
+            };
+            let slot = (number as usize * 3 + position) % options.client_count();
+            let client = ClientContext {
+                slot,
+                node: slot % node_ids.len(),
+                nodes_communicate: false,
+            };
+            let op = generator.conflict_op(&conflict, client, random);
+            Value::from(op.expect("an operation").request.body)
+        };
+        (0..100)
+            .map(|number| [0, 1, 2].map(|position| request(number, position)))
+            .collect()
+    }
+
+    fn rule(per: &str) -> String {
+        format!(
+            "draw.slot = 'count'
+            [rule.agreement]
+            when = {{ type = 'put_ok', slot = '{{slot}}', value = '{{value}}' }}
+            one = '{{value}}'
+            per = {per}"
+        )
+    }
+
+    #[test]
+    fn counter_names_an_object_only_if_a_rule_groups_by_it_alone() {
+        for (number, conflict) in (1..).zip(list_conflicts(&rule("['{slot}']"))) {
+            assert!(conflict.iter().all(|request| request["slot"] == number));
+        }
+
+        // Each of the ten clients counts for itself.
+        let requests = list_conflicts(&rule("['{src}', '{slot}']")).concat();
+        for (position, request) in requests.iter().enumerate() {
+            assert_eq!(request["slot"], position / 10 + 1);
+        }
+    }
+
+    #[test]
+    fn unique_integers_stay_unique_and_leave_their_range_only_for_a_domain() {
+        let domain = "[domain]\nvalue = '-9999999999..9999999999'";
+        for (tables, is_wide) in [("", false), (domain, true)] {
+            let requests = list_conflicts(&format!("{}\n{tables}", rule("['{slot}']"))).concat();
+            let values = requests.iter().map(|request| request["value"].as_i64());
+            let values = BTreeSet::from_iter(values.flatten());
+
+            assert_eq!(values.len(), requests.len());
+            assert_eq!(values.first() < Some(&0), is_wide);
+            assert_eq!(values.last() > Some(&(1 << 31)), is_wide);
+        }
+    }
+
+    #[test]
+    fn domain_must_be_a_range_of_a_drawn_integer() {
+        for (domain, cause) in [
+            ("value = '1-9'", "expected a range"),
+            ("n = '1..9'", "no request"),
+        ] {
+            let text =
+                format!("workload = {{ model = 'counter', level = 'eventual' }}\ndomain.{domain}");
+            let errors = parse("test", &text).expect_err("an invalid domain");
+            assert!(errors.to_string().contains(cause), "{errors}");
+        }
+    }
+}
