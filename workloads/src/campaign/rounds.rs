@@ -15,8 +15,9 @@ const SERVER_BATCHES: u32 = 6;
 /// The range of the longest round, as a multiple of the usual one.
 const LENGTH_FACTORS: (f64, f64) = (0.25, 1.5);
 
-/// The larger clusters that are tried if a workload states no sizes, and names no node.
-const LARGER_NODE_COUNTS: [usize; 2] = [5, 11];
+/// The size that is also tried for a smaller workload that states none, and names no node. Its
+/// majority needs more than one peer.
+const USUAL_NODE_COUNT: usize = 5;
 
 /// The options that decide the load or the times of faults, which rounds would draw instead.
 const SHAPE_KEYS: [&str; 5] = [
@@ -85,9 +86,8 @@ impl MatrixCell {
         let mut counts = match scenario.stated_node_counts() {
             _ if self.is_fixed("node_count") => return None,
             Some(counts) => counts.to_vec(),
-            None if own > 1 && scenario.has_anonymous_nodes() => {
-                let larger = LARGER_NODE_COUNTS.into_iter().filter(|&count| count > own);
-                larger.chain([own, own]).collect()
+            None if (2..USUAL_NODE_COUNT).contains(&own) && scenario.has_anonymous_nodes() => {
+                vec![own, own, USUAL_NODE_COUNT]
             }
             None => return None,
         };

@@ -18,6 +18,8 @@ const DELAY_RANGE: f64 = 50.0;
 const BATCH_HOPS: (f64, f64) = (1.0, 4.0);
 /// The ratio of the highest latency of a slow link to the lowest.
 const SLOW_LINK_RANGE: f64 = 15.0;
+/// The range of the time from a request to a fault that is aimed at it.
+const REACTIONS_NS: (f64, f64) = (2e4, 2e7);
 /// The time for which an instant restart keeps a node down. Most messages in flight outlast it.
 /// No real process returns sooner, so a program may count on a new millisecond.
 const INSTANT_DOWNTIME_NS: u64 = 2 * NS_PER_MS;
@@ -59,7 +61,8 @@ impl Plan {
             if is_crash(kind) && random.random_ratio(1, 3) {
                 faults.extend(self.draw_instant_restarts(round, kind, round.length_ns, random));
             } else {
-                faults.push(self.draw_round_fault(round, kind, must_last, random));
+                let fault = self.draw_round_fault(round, kind, must_last, random);
+                faults.push(self.aim_at_request(round, fault, random));
             }
         }
         faults
@@ -115,7 +118,8 @@ impl Plan {
             } else if is_crash(kind) && restarts_at_once {
                 faults.extend(self.draw_instant_restarts(round, kind, busy_ns, random));
             } else {
-                faults.push(self.draw_round_fault(round, kind, false, random));
+                let fault = self.draw_round_fault(round, kind, false, random);
+                faults.push(self.aim_at_request(round, fault, random));
             }
         }
         faults
@@ -181,7 +185,7 @@ impl Plan {
             let mut fault = self.sample_fault(kind, random);
             if let Some(&quiet) = random.choose(&round.quiet_nodes)
                 && let FaultAction::Nodes { nodes, .. } = &mut fault.action
-                && random.random_ratio(7, 8)
+                && (nodes.len() == 1 || random.random_ratio(1, 2))
             {
                 *nodes = vec![quiet];
             }
@@ -193,6 +197,35 @@ impl Plan {
             });
         }
         faults
+    }
+
+    /// Lets most pauses and kills in a round with conflicts hit a node that has just got a request.
+    /// A random time would seldom fall between two steps of its work.
+    fn aim_at_request(
+        &self,
+        round: &Round,
+        mut fault: PlannedFault,
+        random: &mut RandomStream,
+    ) -> PlannedFault {
+        if !matches!(fault.fault, Fault::Pause | Fault::Kill) || random.random_ratio(1, 4) {
+            return fault;
+        }
+
+        let mut requests = Vec::new();
+        let agendas = self.agendas(round).unwrap_or_default();
+        for (client, turns) in self.layout.clients.iter().zip(&agendas) {
+            requests.extend(turns.iter().map(|turn| (client.nodes[0], turn.at_ns)));
+        }
+
+        let reaction_ns = random.log_uniform(REACTIONS_NS.0, REACTIONS_NS.1) as u64;
+        if let Some(&(node, at_ns)) = random.choose(&requests)
+            && let FaultAction::Nodes { nodes, .. } = &mut fault.action
+            && at_ns + reaction_ns < fault.end_ns
+        {
+            *nodes = vec![node];
+            fault.begin_ns = at_ns + reaction_ns;
+        }
+        fault
     }
 
     /// Returns whether the round at `index` is the turn of `kind` among `kinds`. Every kind has a

@@ -44,14 +44,14 @@ impl Scenario {
         node_counts.filter(|_| self.has_only_workload())
     }
 
-    /// Returns whether the nodes are interchangeable, as far as the workload file shows.
+    /// Returns whether the nodes are interchangeable, as far as the user's workload file shows.
     pub(crate) fn has_anonymous_nodes(&self) -> bool {
         let is_node_id = |word: &str| {
             let number = word.strip_prefix('n');
             number.is_some_and(|number| number.parse::<usize>().is_ok())
         };
         let mut words = self.workload.text.split(|c: char| !c.is_alphanumeric());
-        self.has_only_workload() && !words.any(is_node_id)
+        self.has_only_workload() && self.workload.base.is_none() && !words.any(is_node_id)
     }
 
     /// Returns whether the scenario adds no process, client or check to its workload.
