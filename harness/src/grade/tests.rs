@@ -39,13 +39,18 @@ fn document(check: &str, verdict: Verdict) -> VerdictDocument {
     }
 }
 
-fn item() -> Item {
-    let text = "[suite]\nname='s'\ntitle='t'\n[[item]]\nid='i'\npoints=7\nkind='run'\n\
-                workload='echo'\n";
-    Suite::parse(text, &workloads::resolve_built_in)
-        .unwrap()
-        .items
-        .remove(0)
+/// Scores the runs of an item with 7 points and these further `keys`.
+fn score(keys: &str, runs: Vec<Result<VerdictDocument, String>>, planned: usize) -> ItemResult {
+    let text = format!(
+        "[suite]\nname='s'\ntitle='t'\n[[item]]\nid='i'\npoints=7\nkind='run'\n\
+         workload='echo'\n{keys}"
+    );
+    let suite = Suite::parse(&text, &workloads::resolve_built_in).unwrap();
+    let item = &suite.items[0];
+    let ItemKind::Run(run_item) = &item.kind else {
+        panic!("a run item");
+    };
+    points::score_runs(item, run_item, runs, planned)
 }
 
 fn check_result(name: &str, verdict: Verdict) -> CheckResult {
@@ -81,7 +86,11 @@ fn all_runs_must_have_expected_verdict() {
             .iter()
             .map(|verdict| Ok(document(check, *verdict)))
             .collect();
-        let row = points::score_runs(&item(), expect, runs, run_verdicts.len());
+        let row = score(
+            &format!("expect='{}'", expect.as_str()),
+            runs,
+            run_verdicts.len(),
+        );
 
         assert_eq!(row.verdict, item_verdict, "{row:?}");
         assert_eq!(row.points, item_points, "{row:?}");
@@ -101,7 +110,7 @@ fn untriggered_fault_scores_no_points() {
         });
         run.verdict = if faults.is_empty() { Valid } else { Unknown };
         run.checks.extend_from_slice(faults);
-        points::score_runs(&item(), Valid, vec![Ok(run)], 1).points
+        score("", vec![Ok(run)], 1).points
     };
 
     assert_eq!(points(&[]), 7);
@@ -110,9 +119,27 @@ fn untriggered_fault_scores_no_points() {
 }
 
 #[test]
+fn search_is_undecided_only_if_no_run_has_examined_the_workload() {
+    let run = |examined: &[&str]| {
+        let mut run = document("idle", Verdict::Unknown);
+        run.checks = vec![CheckResult::untested("idle", "Not tested.")];
+        let passed = examined
+            .iter()
+            .map(|name| check_result(name, Verdict::Valid));
+        run.checks.extend(passed);
+        Ok(run)
+    };
+    let verdict = |keys, first| score(keys, vec![run(first), run(&["crash"])], 2).verdict;
+
+    assert_eq!(verdict("rounds=3", &["counter"]), Verdict::Valid);
+    assert_eq!(verdict("rounds=3", &["crash"]), Verdict::Unknown);
+    assert_eq!(verdict("", &["counter"]), Verdict::Unknown);
+}
+
+#[test]
 fn item_with_outstanding_seeds_does_not_pass() {
     let runs = vec![Ok(document("counter", Verdict::Invalid))];
-    let row = points::score_runs(&item(), Verdict::Invalid, runs, 2);
+    let row = score("expect='invalid'", runs, 2);
     assert_eq!(row.verdict, Verdict::Unknown);
 }
 
@@ -123,14 +150,14 @@ fn undecided_item_names_an_excused_failure() {
     let mut run = document("counter", Verdict::Unknown);
     run.checks.push(excused);
 
-    let row = points::score_runs(&item(), Verdict::Valid, vec![Ok(run)], 1);
+    let row = score("", vec![Ok(run)], 1);
     assert_eq!(row.note, "counter is unknown Warning: n0 is unresponsive.");
 }
 
 #[test]
 fn run_error_gives_unknown_verdict() {
     let runs = vec![Err("no such workload".to_owned())];
-    let row = points::score_runs(&item(), Verdict::Valid, runs, 1);
+    let row = score("", runs, 1);
     assert_eq!(row.verdict, Verdict::Unknown);
     insta::assert_snapshot!(row.note, @"could not be run: no such workload");
 }
