@@ -20,7 +20,7 @@ use crate::run::{CalibrationError, RunError, RunLocation, RunRequest, calibrate,
 /// brief, and on a busy machine they would end before each kind of request was sent.
 const MIN_REAL_TIME_LIMIT_S: f64 = 2.0;
 
-/// The most runs of a search in real time, their most rounds, and their longest duration in seconds.
+/// The most runs of a search in real time, their most rounds, and their longest time in seconds.
 const MAX_REAL_TIME_SEARCHES: usize = 2;
 const MAX_REAL_TIME_ROUNDS: u32 = 2;
 const MAX_REAL_TIME_ROUND_S: f64 = 5.0;

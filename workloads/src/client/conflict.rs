@@ -101,7 +101,8 @@ impl Conflict {
 
 /// Draws an integer of `domain`, with a number of digits that is about uniform.
 fn draw_integer(domain: &RangeInclusive<i64>, random: &mut RandomStream) -> i64 {
-    let (low, high) = (*domain.start(), *domain.end());
+    let low = *domain.start();
+    let high = *domain.end();
     let origin = 0.clamp(low, high);
     let is_below = origin > low && (origin == high || random.random_ratio(1, 2));
     let span = origin.abs_diff(if is_below { low } else { high });

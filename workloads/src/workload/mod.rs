@@ -1,5 +1,6 @@
 //! The definition of a workload: the requests that clients send and the checks on the responses.
 
+mod check;
 pub mod scenario;
 pub(crate) mod variant;
 
@@ -7,20 +8,20 @@ use std::collections::BTreeMap;
 use std::error::Error;
 use std::sync::Arc;
 
-use checker::history::{ErrorName, Operation, ValueTable};
-use checker::{Guarantee, Level, Settings};
+use checker::history::{ErrorName, Operation};
+use checker::{Guarantee, Level};
 use protocol::error_code::KEY_DOES_NOT_EXIST;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::Value;
 
 use crate::client::generator::{Generator, GeneratorFactory, RunSetup};
 use crate::client::operations::{Operations, RequiredOp, RpcExample, TemplateGenerator};
 use crate::fault::Fault;
-use crate::monitor::{MonitorFactory, MonitorSettings};
 use crate::options::{RunOptions, UnknownNameError};
-use crate::rules::{RawRule, Rule};
-use crate::syntax::toml_file::{TomlFile, number, single_line};
+use crate::syntax::pattern::VarName;
+use crate::syntax::toml_file::number;
+pub(crate) use check::CheckKind;
+pub use check::{CheckDef, CustomModelSpec, GuaranteeSpec};
 use variant::VariantTables;
 
 /// A function that resolves a workload by name or path. Its error lists the known workloads or
@@ -120,8 +121,22 @@ impl Workload {
     pub fn generator(&self, setup: &RunSetup<'_>) -> Box<dyn Generator + '_> {
         match self.custom_generator {
             Some(factory) => (factory.create)(setup),
-            None => Box::new(TemplateGenerator::new(self, setup)),
+            None => Box::new(TemplateGenerator::new(
+                &self.operations,
+                self.rule_groups(),
+                self.requires_convergence(),
+                setup,
+            )),
         }
+    }
+
+    /// Returns the variables by which each rule groups its messages.
+    pub(crate) fn rule_groups(&self) -> Vec<&[VarName]> {
+        let groups = self.checks.iter().filter_map(|check| match &check.kind {
+            CheckKind::Rule(rule) => Some(&rule.per[..]),
+            _ => None,
+        });
+        groups.collect()
     }
 
     /// Returns whether the contents of the requests depend on the option `key`.
@@ -368,107 +383,6 @@ impl AvailabilityRule {
             return false;
         };
         error.code.is_some_and(|code| codes.contains(&code))
-    }
-}
-
-/// The definition of one check of a workload.
-#[derive(Debug, Clone)]
-pub struct CheckDef {
-    /// The name used in results.
-    pub name: String,
-    /// A description of the property that it checks.
-    pub doc: String,
-    pub(crate) kind: CheckKind,
-}
-
-impl CheckDef {
-    pub(crate) fn from_rule(name: &str, rule: Rule) -> Self {
-        Self {
-            name: single_line(name),
-            doc: single_line(&format!("{}.", rule.title)),
-            kind: CheckKind::Rule(Arc::new(rule)),
-        }
-    }
-
-    /// Appends a check for each `[rule.NAME]` table to `checks`.
-    pub(crate) fn add_rules(
-        file: &mut TomlFile<'_>,
-        rules: &BTreeMap<String, RawRule>,
-        checks: &mut Vec<Self>,
-    ) {
-        for (name, rule) in file.tables_in_order("rule", rules) {
-            let cursor = &mut file.cursor(&format!("rule.{name}"));
-            if COMMON_CHECKS.contains(&name) || checks.iter().any(|check| check.name == name) {
-                let error = format!("a check named `{name}` already exists: rename this rule");
-                cursor.error("", error);
-            }
-            if let Some(rule) = rule.parse(cursor, name) {
-                checks.push(Self::from_rule(name, rule));
-            }
-        }
-    }
-
-    /// Returns the message patterns that the check refers to. Empty unless the check is a rule.
-    #[must_use]
-    pub fn message_patterns(&self) -> Vec<String> {
-        match &self.kind {
-            CheckKind::Rule(rule) => rule.format_patterns_with_roles(),
-            _ => Vec::new(),
-        }
-    }
-}
-
-/// The implementation of a check.
-#[derive(Debug, Clone)]
-pub(crate) enum CheckKind {
-    /// Checks the history against a guarantee, as `splitbrain check` does.
-    Guarantee(GuaranteeSpec),
-    /// Checks the history against a model that a program implements.
-    CustomModel(CustomModelSpec),
-    /// Runs a monitor, written in Rust, over all events.
-    Monitor(MonitorFactory),
-    /// Runs a monitor with settings from the workload file, such as a `[raft]` table.
-    ConfiguredMonitor(Arc<dyn MonitorSettings>),
-    /// Evaluates a message rule from the workload file.
-    Rule(Arc<Rule>),
-}
-
-/// A custom model, with the operations that it covers.
-#[derive(Debug, Clone)]
-pub struct CustomModelSpec {
-    /// The path of the program.
-    pub path: String,
-    /// The functions that are checked, in the form of [`GuaranteeSpec::functions`].
-    pub functions: Vec<(String, String)>,
-}
-
-/// A guarantee, with the operations that it covers and the parameters of its model.
-#[derive(Debug, Clone)]
-pub struct GuaranteeSpec {
-    /// The model and the consistency level.
-    pub guarantee: Guarantee,
-    /// Pairs of a function name in the history and the model's name for it. Operations with other
-    /// functions are not checked.
-    pub functions: Vec<(String, String)>,
-    /// The initial value of a register.
-    pub(crate) initial: Value,
-    /// The number of permits of a semaphore.
-    pub(crate) permits: u32,
-    /// The maximum number of values in a queue or stack.
-    pub(crate) capacity: Option<u32>,
-    /// Whether a priority queue returns its smallest value first.
-    pub(crate) is_smallest_first: bool,
-}
-
-impl GuaranteeSpec {
-    /// Returns the checker settings, interning the initial value in `values`.
-    pub fn settings(&self, values: &mut ValueTable) -> Settings {
-        let mut settings = Settings::default();
-        settings.initial = values.intern(&self.initial);
-        settings.permits = self.permits;
-        settings.capacity = self.capacity;
-        settings.is_smallest_first = self.is_smallest_first;
-        settings
     }
 }
 

@@ -7,6 +7,7 @@
 //! - `http`: the differences of the HTTP transport.
 //! - `referrals`: leads an HTTP request to the node that serves it.
 //! - `late_work`: sends a request while a thread of its node is late.
+//! - `pace`: the times of operations at a rate.
 //! - `agenda`: the operations of a round with conflicts.
 //! - `scripted`, `script_timing`: the operations of a scenario's `[[request]]` tables.
 //! - `final_ops`: the operations of the final phase.
@@ -16,6 +17,7 @@ mod field_encoding;
 mod final_ops;
 mod http;
 mod late_work;
+mod pace;
 mod referrals;
 mod requests;
 mod responses;
@@ -34,13 +36,13 @@ use workloads::{
     ClientContext, Event, GeneratedOp, Generator, OpOutcome, OpRecorder, RunSetup, Workload,
 };
 
+use super::TimeNs;
 use super::connections::Server;
 use super::context::Context;
 use super::ids::ClientId;
 use super::node_state::Node;
 use super::phases::Phase;
 use super::recorder::Message;
-use super::{TimeNs, Timer};
 use crate::plan::Plan;
 use referrals::Referral;
 use script_timing::ScriptTiming;
@@ -309,12 +311,6 @@ impl<'a> Clients<'a> {
         }
     }
 
-    /// Samples the interval between two operations of a client: uniform in [0, 2 * mean).
-    fn sample_interval_ns(&mut self, cx: &Context<'_>, client: ClientId) -> TimeNs {
-        let mean_ns = self.all.len() as f64 / cx.round.rate * 1e9;
-        (self.all[client.0].random.pace.next_f64() * 2.0 * mean_ns) as TimeNs
-    }
-
     /// Returns whether a client can invoke an operation of the main phase now.
     pub(super) fn can_invoke(&self, cx: &Context<'_>, client: ClientId) -> bool {
         let Phase::Main { end_ns } = cx.phase else {
@@ -395,45 +391,6 @@ impl<'a> Clients<'a> {
         } else {
             self.schedule_op(cx, client);
         }
-    }
-
-    /// Sets the timer for a client's next operation. If the run explores schedules, it moves up to
-    /// the preceding burst, so that handlers overlap. Half of the clients take part in an average
-    /// burst.
-    fn schedule_op(&self, cx: &mut Context<'_>, client: ClientId) {
-        let options = &cx.plan.options;
-        let mut at_ns = self.all[client.0].next_op_ns;
-        if options.explore.is_some()
-            && let Some(start_ns) = cx.milestones.main_phase_ns
-        {
-            at_ns -= (at_ns - start_ns) % self.burst_period_ns(cx);
-        }
-        // A later timer could fire in the next round.
-        if matches!(cx.phase, Phase::Main { end_ns } if at_ns <= end_ns) {
-            cx.timers
-                .schedule(at_ns.max(cx.now_ns), Timer::Client(client));
-        }
-    }
-
-    fn burst_period_ns(&self, cx: &Context<'_>) -> TimeNs {
-        let period_ns = self.all.len() as f64 / cx.round.rate * 1e9 / 2.0;
-        (period_ns as TimeNs).max(1)
-    }
-
-    /// Sends the next burst to `node` at once, so that it overlaps the work of the node's timer.
-    pub(super) fn advance_burst(&self, cx: &mut Context<'_>, node: usize) {
-        let Phase::Main { end_ns } = cx.phase else {
-            return;
-        };
-        if self.scripts.is_some() || self.agenda.is_active() {
-            return;
-        }
-        let until_ns = end_ns.min(cx.now_ns.saturating_add(self.burst_period_ns(cx)));
-        cx.timers.advance(
-            cx.now_ns,
-            until_ns,
-            |timer| matches!(timer, Timer::Client(client) if self.all[client.0].node == node),
-        );
     }
 
     /// Assigns an operation its history index and builds its invocation.

@@ -78,7 +78,9 @@ impl Scenario {
     pub(crate) fn has_large_batches(&self, options: &RunOptions) -> bool {
         let workload = &self.workload;
         let has_fresh_objects = workload.custom_generator.is_some()
-            || workload.operations.has_fresh_objects(workload, options);
+            || workload
+                .operations
+                .has_fresh_objects(&workload.rule_groups(), options);
         has_fresh_objects && !workload.requires_convergence()
     }
 

@@ -13,18 +13,15 @@ use crate::client::operations::sources::ValueSource;
 use crate::options::RunOptions;
 use crate::random::RandomStream;
 use crate::syntax::pattern::{OwnedBindings, VarName};
-use crate::workload::{CheckKind, Workload};
 
-/// Returns the variables that name the object of `op`.
-fn object_variables<'a>(op: &OpDef, workload: &'a Workload) -> BTreeSet<&'a str> {
+/// Returns the variables that name the object of `op`, given those of each rule's groups.
+fn object_variables<'a>(op: &OpDef, groups: &[&'a [VarName]]) -> BTreeSet<&'a str> {
     let is_drawn = |name: &str| op.variables.sources.iter().any(|(drawn, _)| drawn == name);
     let mut names = BTreeSet::from_iter(op.has_key().then_some("key"));
-    for check in &workload.checks {
+    for group in groups {
         // A counter in a group with the client or the sender is a sequence number.
-        if let CheckKind::Rule(rule) = &check.kind
-            && rule.per.iter().all(|name| is_drawn(name))
-        {
-            names.extend(rule.per.iter().map(VarName::as_str));
+        if group.iter().all(|name| is_drawn(name)) {
+            names.extend(group.iter().map(VarName::as_str));
         }
     }
     names
@@ -32,9 +29,9 @@ fn object_variables<'a>(op: &OpDef, workload: &'a Workload) -> BTreeSet<&'a str>
 
 impl Operations {
     /// Returns whether each conflict can have an object of its own.
-    pub(crate) fn has_fresh_objects(&self, workload: &Workload, options: &RunOptions) -> bool {
+    pub(crate) fn has_fresh_objects(&self, groups: &[&[VarName]], options: &RunOptions) -> bool {
         self.ops.iter().any(|op| {
-            let objects = object_variables(op, workload);
+            let objects = object_variables(op, groups);
             let is_fresh = |(name, source): &(VarName, ValueSource)| match source {
                 _ if !objects.contains(name.as_str()) => false,
                 ValueSource::Count => true,
@@ -88,7 +85,7 @@ impl TemplateGenerator<'_> {
 
     /// Returns the values that the conflict decides. The others are drawn as usual.
     fn bind_conflict(&mut self, op: &OpDef, conflict: &Conflict) -> OwnedBindings {
-        let objects = object_variables(op, self.workload);
+        let objects = object_variables(op, &self.rule_groups);
         let sources = &op.variables.sources;
         // A compare-and-set needs an object with a value.
         let is_fresh = !sources.iter().any(|(_, source)| source.reuses_values());

@@ -68,7 +68,7 @@ impl Generator for TemplateGenerator<'_> {
             slot.final_ops = None;
         }
         // The last round has read them. Only replicas that must converge are compared on all.
-        if !self.keys.is_empty() && !self.workload.requires_convergence() {
+        if !self.keys.is_empty() && !self.requires_convergence {
             self.keys.clear();
         }
     }

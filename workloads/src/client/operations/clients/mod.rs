@@ -13,13 +13,14 @@ use super::functions::ValueShape;
 use super::sources::{ValueSampler, ValueSource, canonical_name};
 use crate::client::generator::{ClientContext, GeneratedOp, OpOutcome, RunSetup};
 use crate::random::{RandomStream, Seed};
-use crate::syntax::pattern::{OwnedBindings, Pattern, to_plain_string};
-use crate::workload::Workload;
+use crate::syntax::pattern::{OwnedBindings, Pattern, VarName, to_plain_string};
 
 /// Generates client requests from operation definitions and interprets the responses.
 pub(crate) struct TemplateGenerator<'a> {
-    workload: &'a Workload,
     operations: &'a Operations,
+    /// The variables by which each rule groups its messages.
+    rule_groups: Vec<&'a [VarName]>,
+    requires_convergence: bool,
     /// A lenient run has none, because Maelstrom sends only small values.
     domains: Option<&'a Domains>,
     node_ids: Vec<String>,
@@ -81,8 +82,12 @@ struct ClientState {
 }
 
 impl<'a> TemplateGenerator<'a> {
-    pub(crate) fn new(workload: &'a Workload, setup: &RunSetup<'_>) -> Self {
-        let operations = &*workload.operations;
+    pub(crate) fn new(
+        operations: &'a Operations,
+        rule_groups: Vec<&'a [VarName]>,
+        requires_convergence: bool,
+        setup: &RunSetup<'_>,
+    ) -> Self {
         let clients = setup.options.client_count();
         let peers = operations.peer_clients.iter().take(clients);
         let nodes = setup.node_ids.iter().chain(peers);
@@ -100,8 +105,9 @@ impl<'a> TemplateGenerator<'a> {
         }
 
         Self {
-            workload,
             operations,
+            rule_groups,
+            requires_convergence,
             domains: (!setup.options.lenient).then_some(&operations.domains),
             node_ids: setup.node_ids.to_vec(),
             reader_count: setup.reader_count(),
