@@ -40,7 +40,7 @@ pub mod syntax;
 pub mod timeline;
 mod workload;
 
-pub use checks::custom_model::{ModelLaunchError, ModelLauncher, refuse_model};
+pub use checks::launcher::{LaunchError, Launcher, refuse_model};
 pub use checks::side_channel::SIDE_CHANNEL;
 pub use client::conflict::{Conflict, MAX_COMPETITORS};
 pub use client::generator::{

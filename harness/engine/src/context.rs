@@ -6,7 +6,7 @@ use checker::history::EndReason;
 use workloads::checks::RunChecks;
 use workloads::scenario::PROBE_NAME;
 use workloads::timeline::DiskDamage;
-use workloads::{Event, ModelLauncher, Scenario};
+use workloads::{Event, Launcher, Scenario};
 
 use super::ids::ClientId;
 use super::phases::Phase;
@@ -57,11 +57,7 @@ pub(super) struct Context<'a> {
 }
 
 impl<'a> Context<'a> {
-    pub(super) fn new(
-        plan: &'a Plan,
-        scenario: &'a Scenario,
-        launcher: &'a dyn ModelLauncher,
-    ) -> Self {
+    pub(super) fn new(plan: &'a Plan, scenario: &'a Scenario, launcher: &'a dyn Launcher) -> Self {
         let names = plan.layout.endpoint_names().into_iter().chain([PROBE_NAME]);
         Self {
             plan,

@@ -175,16 +175,16 @@ impl<'a> Engine<'a> {
     /// Creates the engine for a plan that needs no custom model. Call `start` to start the run.
     #[must_use]
     pub fn new(plan: &'a Plan, scenario: &'a Scenario, limits: HostLimits) -> Self {
-        Self::with_model_launcher(plan, scenario, limits, &workloads::refuse_model)
+        Self::with_launcher(plan, scenario, limits, &workloads::refuse_model)
     }
 
     /// Creates an engine whose checks start custom models with `launcher`.
     #[must_use]
-    pub fn with_model_launcher(
+    pub fn with_launcher(
         plan: &'a Plan,
         scenario: &'a Scenario,
         limits: HostLimits,
-        launcher: &'a dyn workloads::ModelLauncher,
+        launcher: &'a dyn workloads::Launcher,
     ) -> Self {
         let cx = Context::new(plan, scenario, launcher);
         let nodes = (0..plan.layout.processes.len())

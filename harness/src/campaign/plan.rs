@@ -10,7 +10,7 @@ use workloads::resolve_scenario;
 
 use crate::os::tool;
 use crate::prepare::scenario::add_scenario;
-use crate::prepare::{add_given_program, custom_model};
+use crate::prepare::{add_given_program, check_program};
 use crate::program::fingerprint::Fingerprint;
 use crate::program::{Program, Settings};
 use crate::run::store::now;
@@ -139,7 +139,7 @@ impl CampaignPlan {
             limits,
         ));
         fingerprint.add_environment();
-        custom_model::add_approved(&mut fingerprint, settings);
+        check_program::add_approved(&mut fingerprint, settings);
 
         for cell in &campaign.cells {
             // A workload has the absolute path of its model, which differs between clones.

@@ -12,7 +12,7 @@ use workloads::{Workload, workload_by_name};
 
 use super::output::Output;
 use super::{FatalError, names};
-use crate::prepare::custom_model;
+use crate::prepare::check_program;
 use crate::program::Settings;
 use crate::program::settings::Fact;
 
@@ -55,7 +55,7 @@ fn resolve_model(mut text: String, file: &Path, settings: &Settings) -> Result<S
             FatalError::new(Exit::NoInput, message)
         })?;
     let path = path.to_string_lossy();
-    custom_model::approve(&path, settings);
+    check_program::approve(&path, settings);
     text.replace_range(span, &serde_json::Value::from(path).to_string());
     Ok(text)
 }

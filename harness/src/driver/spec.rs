@@ -97,7 +97,7 @@ impl<'a> RunSpec<'a> {
             language: self.programs.first().and_then(Program::language),
             max_lines_per_second,
         };
-        Engine::with_model_launcher(self.plan, self.scenario, limits, self.settings)
+        Engine::with_launcher(self.plan, self.scenario, limits, self.settings)
             .with_script(self.script)
             .with_grading(self.settings.trust().is_graded())
             .with_setup(self.setup.clone())

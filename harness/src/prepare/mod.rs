@@ -23,7 +23,7 @@
 //! - `links`: refuses paths that lead out of a submission.
 //! - `copy`: makes the exact copies in which the programs of a scenario work.
 //! - [`scenario`]: builds and installs the programs of a scenario.
-//! - `custom_model`: builds and runs the program that implements a custom model.
+//! - `check_program`: builds and runs the program that implements a custom model.
 //!
 //! File names and contents are untrusted. They reach a command line only as
 //! [`DerivedArgs`](crate::program::DerivedArgs), which grant no access.
@@ -32,9 +32,9 @@ mod archive;
 pub(crate) mod build;
 mod bundle;
 mod candidates;
+pub(crate) mod check_program;
 mod control;
 mod copy;
-pub(crate) mod custom_model;
 mod declared;
 mod entry_point;
 mod error;

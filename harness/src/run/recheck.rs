@@ -23,7 +23,7 @@ pub fn recheck(
         directory, plan, ..
     } = recorded;
     let scenario = resolve_scenario(&plan.options)?;
-    let launcher = recorded.model_launcher(settings);
+    let launcher = recorded.launcher(settings);
     let mut checks = plan.create_checks(scenario, launcher);
     checks.set_graded(plan.trust.is_graded());
     for event in EventReader::open(directory)? {

@@ -7,7 +7,7 @@ use engine::plan::Plan;
 use results::document::{EnvironmentDocument, FileRole, TimeMode};
 use results::run_dir::{NODES_DIR, PLAN_FILE, RunDirError, read_text};
 use results::{RunDir, VerdictDocument};
-use workloads::{ModelLaunchError, ModelLauncher};
+use workloads::{LaunchError, Launcher};
 
 use super::auth_tag::TaggedJson;
 pub use super::plan_file::OpenRunError;
@@ -240,11 +240,11 @@ impl RecordedRun {
     }
 
     /// Returns the launcher for commands that only read the run. A foreign run starts no model.
-    pub(crate) fn model_launcher<'a>(&self, settings: &'a Settings) -> &'a dyn ModelLauncher {
+    pub(crate) fn launcher<'a>(&self, settings: &'a Settings) -> &'a dyn Launcher {
         if self.is_recorded_by_current_user(settings) {
             return settings;
         }
-        &|path: &str| Err(ModelLaunchError::ForeignRun(path.to_owned()))
+        &|path: &str| Err(LaunchError::ForeignRun(path.to_owned()))
     }
 
     /// Returns true if the run used real time, and is therefore not exactly reproducible.

@@ -19,7 +19,7 @@ use crate::driver::WorkDirs;
 use crate::os;
 use crate::os::configure_pre_exec;
 use crate::prepare::build::{GoCaches, private_cache};
-use crate::prepare::custom_model;
+use crate::prepare::check_program;
 use crate::program::cache::CacheGuard;
 use crate::program::fingerprint::binary_hash;
 use crate::program::sandbox_policy::{Trust, WorkerAccess, host_user};
@@ -303,7 +303,7 @@ fn worker_settings(dirs: &WorkerDirs, settings: &Settings) -> WorkerSettings {
         cache_dir: dirs.cache.clone(),
         go_module_cache: go_module_cache(settings),
         binary_hash: binary_hash(settings).ok().map(Into::into),
-        models: custom_model::build_approved(settings),
+        models: check_program::build_approved(settings),
         key: auth_tag::secret_key(settings),
         privileges: machine::privileges(settings),
     }

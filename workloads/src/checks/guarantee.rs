@@ -7,7 +7,7 @@ use checker::history::{HistoryBuilder, Invocation, Operation};
 use checker::report::CheckResult;
 use checker::{Anomaly, AnomalyKind, Budget, Guarantee, Level, Settings, Verdict};
 
-use crate::checks::custom_model::ModelLauncher;
+use crate::checks::launcher::Launcher;
 use crate::checks::maelstrom;
 use crate::monitor::Monitor;
 use crate::options::RunOptions;
@@ -61,7 +61,7 @@ enum Subject<'a> {
         is_maelstrom_workload: bool,
     },
     /// The path of a custom model, and the function that starts it.
-    Custom(&'a str, &'a dyn ModelLauncher),
+    Custom(&'a str, &'a dyn Launcher),
 }
 
 impl<'a> GuaranteeMonitor<'a> {
@@ -105,7 +105,7 @@ impl<'a> GuaranteeMonitor<'a> {
         name: &'a str,
         spec: &'a CustomModelSpec,
         options: &RunOptions,
-        launcher: &'a dyn ModelLauncher,
+        launcher: &'a dyn Launcher,
     ) -> Self {
         Self::with_subject(
             name,
@@ -234,7 +234,7 @@ impl<'a> GuaranteeMonitor<'a> {
         }
     }
 
-    fn check_custom_model(&self, path: &str, launcher: &dyn ModelLauncher) -> CheckResult {
+    fn check_custom_model(&self, path: &str, launcher: &dyn Launcher) -> CheckResult {
         let history = self.history.history();
         let report = match launcher.launch(path) {
             Ok(model) => Budget::DEFAULT

@@ -6,10 +6,10 @@ pub(crate) mod availability;
 mod captures;
 mod coverage;
 mod crash_loops;
-pub(crate) mod custom_model;
 mod damage;
 mod deadline;
 mod guarantee;
+pub(crate) mod launcher;
 mod limits;
 pub(crate) mod maelstrom;
 mod panic_guard;
@@ -92,16 +92,16 @@ impl<'a> RunChecks<'a> {
     /// Creates the checks for a run of `scenario`.
     #[must_use]
     pub fn new(scenario: &'a Scenario, options: &RunOptions, layout: &Layout) -> Self {
-        Self::with_model_launcher(scenario, options, layout, &custom_model::refuse_model)
+        Self::with_launcher(scenario, options, layout, &launcher::refuse_model)
     }
 
     /// Like [`Self::new`], but starts custom models with `launcher`.
     #[must_use]
-    pub fn with_model_launcher(
+    pub fn with_launcher(
         scenario: &'a Scenario,
         options: &RunOptions,
         layout: &Layout,
-        launcher: &'a dyn custom_model::ModelLauncher,
+        launcher: &'a dyn launcher::Launcher,
     ) -> Self {
         // Clients only talk to some of the nodes, but all processes exchange messages.
         let workload = &scenario.workload;

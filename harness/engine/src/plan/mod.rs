@@ -29,7 +29,7 @@ use workloads::fault::Fault;
 use workloads::options::{Liveness, NemesisTarget, OutOfRangeError};
 use workloads::random::Seed;
 use workloads::scenario::{Layout, ScenarioError, TargetError};
-use workloads::{LoadError, ModelLauncher, RunOptions, Scenario, resolve_scenario};
+use workloads::{Launcher, LoadError, RunOptions, Scenario, resolve_scenario};
 
 pub use conflicts::Conflicts;
 pub(crate) use conflicts::Turn;
@@ -255,10 +255,9 @@ impl Plan {
     pub fn create_checks<'a>(
         &self,
         scenario: &'a Scenario,
-        launcher: &'a dyn ModelLauncher,
+        launcher: &'a dyn Launcher,
     ) -> RunChecks<'a> {
-        let mut checks =
-            RunChecks::with_model_launcher(scenario, &self.options, &self.layout, launcher);
+        let mut checks = RunChecks::with_launcher(scenario, &self.options, &self.layout, launcher);
         if self.has_reduced_load {
             checks.on_reduced_load();
         } else {

@@ -85,7 +85,7 @@ impl Linearizer {
 /// does not guarantee linearizability or its files cannot be read.
 pub(super) fn annotate_run(dir: &Path, trace: &mut Trace, settings: &Settings) -> Option<()> {
     let recorded = RecordedRun::open(dir).ok()?;
-    let launcher = recorded.model_launcher(settings);
+    let launcher = recorded.launcher(settings);
     let workload = resolve_workload(&recorded.plan.options).ok()?;
 
     if let Some(spec) = workload.custom_model() {

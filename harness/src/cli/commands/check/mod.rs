@@ -29,7 +29,7 @@ use crate::cli::FatalError;
 use crate::cli::flags::format::Format;
 use crate::cli::flags::model_name::ModelName;
 use crate::cli::output::Output;
-use crate::prepare::custom_model::{MODEL_TIMEOUT, start_model};
+use crate::prepare::check_program::{MODEL_TIMEOUT, start_model};
 use crate::program::Settings;
 use crate::run::recheck;
 use crate::run::recorded_run::RecordedRun;

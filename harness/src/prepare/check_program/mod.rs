@@ -11,7 +11,7 @@ use std::sync::OnceLock;
 
 use checker::ProgramModel;
 use sandbox::lookup;
-use workloads::{ModelLaunchError, ModelLauncher};
+use workloads::{LaunchError, Launcher};
 
 use crate::prepare::add_given_program;
 use crate::program::fingerprint::Fingerprint;
@@ -62,9 +62,9 @@ pub(crate) fn approve(path: &str, settings: &Settings) {
     }
 }
 
-impl ModelLauncher for Settings {
+impl Launcher for Settings {
     /// Starts the model at `path` if the user has approved it.
-    fn launch(&self, path: &str) -> Result<ProgramModel, ModelLaunchError> {
+    fn launch(&self, path: &str) -> Result<ProgramModel, LaunchError> {
         if let Some(worker) = &self.worker
             && let Some(built) = worker.models.get(path)
         {
@@ -79,7 +79,7 @@ impl ModelLauncher for Settings {
         // There is no marker if the state directory is not writable.
         let is_approved = self.sources.models().contains(path);
         if !is_approved && !marker(path).is_some_and(|marker| lookup::exists(&marker)) {
-            return Err(ModelLaunchError::NotApproved(path.to_owned()));
+            return Err(LaunchError::NotApproved(path.to_owned()));
         }
         start_model(Path::new(path), MODEL_TIMEOUT, self)
     }

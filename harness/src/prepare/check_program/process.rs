@@ -16,7 +16,7 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use results::quote::escape_and_truncate_end;
-use workloads::ModelLaunchError;
+use workloads::LaunchError;
 
 use crate::prepare::{BuildOptions, prepare_program};
 use crate::program::sandbox_policy::Trust;
@@ -40,7 +40,7 @@ pub(crate) fn start_model(
     path: &Path,
     timeout: Duration,
     settings: &Settings,
-) -> Result<ProgramModel, ModelLaunchError> {
+) -> Result<ProgramModel, LaunchError> {
     let program = build_model(path, settings).map_err(|error| start_error(path, &error))?;
     start_built_model(path, &program, timeout, settings.trust())
 }
@@ -51,19 +51,19 @@ pub(super) fn start_built_model(
     program: &Program,
     timeout: Duration,
     trust: Trust,
-) -> Result<ProgramModel, ModelLaunchError> {
+) -> Result<ProgramModel, LaunchError> {
     let mut process =
         ModelProcess::spawn(program, timeout).map_err(|error| start_error(path, &error))?;
     // A stack trace quotes the teacher's code.
     if trust == Trust::Submission {
         process.quoted_line_count = 1;
     }
-    ProgramModel::new(Box::new(process)).map_err(ModelLaunchError::Handshake)
+    ProgramModel::new(Box::new(process)).map_err(LaunchError::Handshake)
 }
 
 /// Returns the error for the model at `path`, which could not be built or started.
-pub(super) fn start_error(path: &Path, reason: &dyn std::fmt::Display) -> ModelLaunchError {
-    ModelLaunchError::StartFailed {
+pub(super) fn start_error(path: &Path, reason: &dyn std::fmt::Display) -> LaunchError {
+    LaunchError::StartFailed {
         path: path.display().to_string(),
         reason: reason.to_string(),
     }

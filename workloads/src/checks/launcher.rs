@@ -5,24 +5,24 @@
 use checker::{ModelError, ProgramModel};
 
 /// A function that starts the model at a path.
-pub trait ModelLauncher: Sync {
+pub trait Launcher: Sync {
     /// Starts the model at `path`.
     ///
     /// # Errors
     ///
     /// Fails if the model may not run, or does not start.
-    fn launch(&self, path: &str) -> Result<ProgramModel, ModelLaunchError>;
+    fn launch(&self, path: &str) -> Result<ProgramModel, LaunchError>;
 }
 
-impl<F: Fn(&str) -> Result<ProgramModel, ModelLaunchError> + Sync> ModelLauncher for F {
-    fn launch(&self, path: &str) -> Result<ProgramModel, ModelLaunchError> {
+impl<F: Fn(&str) -> Result<ProgramModel, LaunchError> + Sync> Launcher for F {
+    fn launch(&self, path: &str) -> Result<ProgramModel, LaunchError> {
         self(path)
     }
 }
 
 /// The reason why a custom model is not running. Its message is a sentence for the report.
 #[derive(Debug, thiserror::Error)]
-pub enum ModelLaunchError {
+pub enum LaunchError {
     /// The caller starts no programs. Holds the path of the model.
     #[error("The model {0} cannot be started by this command.")]
     Unsupported(String),
@@ -56,6 +56,6 @@ pub enum ModelLaunchError {
 /// # Errors
 ///
 /// Always fails.
-pub fn refuse_model(path: &str) -> Result<ProgramModel, ModelLaunchError> {
-    Err(ModelLaunchError::Unsupported(path.to_owned()))
+pub fn refuse_model(path: &str) -> Result<ProgramModel, LaunchError> {
+    Err(LaunchError::Unsupported(path.to_owned()))
 }
