@@ -155,7 +155,8 @@ fn every_command_works_with_every_transport() {
     );
     env.write(
         "campaign.toml",
-        "campaign = { name = 'c', seeds = 4, vary = true }\nrun = [{ workload = 's.toml' }]",
+        "campaign = { name = 'c', seeds = 4, vary = true }\n\
+         run = [{ workload = 's.toml', time_limit = 4 }]",
     );
 
     let setups = product(&[Fault::Power, Fault::Partition], &TRANSPORTS);

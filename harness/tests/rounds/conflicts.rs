@@ -95,7 +95,7 @@ fn default_suite_of_paxos_finds_half_of_its_bugs() {
     let env = require!(set_up(&[]));
     for bug in ["ignores-node", "first-not-highest"] {
         let grade = format!("splitbrain grade paxos.toml --item search --bin paxos.py -- {bug}");
-        env.assert_prints(&grade, 1, "A slot has one value");
+        env.assert_prints(&grade, 1, "agreement: broken-rule");
     }
 }
 
@@ -169,6 +169,8 @@ fn failure_before_a_fault_can_start_is_not_undecided() {
     let env = require!(set_up(&["go"]));
     let first_answer_decides = ("a := <-answers; a != nil {", "a := <-answers; true {");
     edit(&env, "quorum-kv/peer.go", &[first_answer_decides]);
+    let gives_up = ("time.Sleep(200 * time.Millisecond)", "os.Exit(1)");
+    edit(&env, "quorum-kv/client.go", &[gives_up]);
 
     env.assert_prints(
         "splitbrain grade quorum-kv --item lost-copy --dir quorum-kv",

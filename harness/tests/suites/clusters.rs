@@ -89,7 +89,9 @@ fn every_item_has_a_requirement_and_every_requirement_a_bug() {
     let bugs = load_bugs();
 
     for suite in SUITES.map(load_suite) {
-        let items: BTreeSet<_> = suite.items.iter().map(|item| &*item.id).collect();
+        let mut items: BTreeSet<_> = suite.items.iter().map(|item| &*item.id).collect();
+        // It tests the same requirements as the others.
+        items.remove("search");
         let mapped: BTreeSet<_> = suite
             .requirements
             .iter()

@@ -109,7 +109,7 @@ fn quorum_store_in_two_files_must_report_its_values() {
     let notes = assert_scores(
         &env,
         &grade_item("quorum-kv", "empty-quorum"),
-        &[Some(12), Some(0)],
+        &[Some(9), Some(0)],
     );
     assert!(notes.contains("random words"), "{notes}");
 }

@@ -100,10 +100,11 @@ fn item_options_override_workload_defaults() {
 fn default_suite_has_one_item_per_check() {
     let saga = workload_by_name("saga").expect("the workload is built in");
     let suite = Suite::from_workload(saga);
-    assert_eq!(suite.items.len(), saga.checks.len());
+    let (search, items) = suite.items.split_last().expect("items");
+    assert_eq!((&*search.id, items.len()), ("search", saga.checks.len()));
     assert_eq!(suite.max_points(), 100);
 
-    for item in &suite.items {
+    for item in items {
         let ItemKind::Run(run) = &item.kind else {
             panic!("{item:?}");
         };
