@@ -82,9 +82,11 @@ mod tests {
             diff(r#"{"a":[1]}"#, r#"{"a":[1,2]}"#, false),
             ["`a` must not include 2"]
         );
-        // Objects inside a list may not have extra fields either.
-        let more = diff(r#"{"a":[{"x":1}]}"#, r#"{"a":[{"x":1,"y":2}]}"#, false);
-        assert_eq!(more.len(), 1);
+        assert!(diff(r#"{"a":[{"x":1}]}"#, r#"{"a":[{"x":1,"y":2}]}"#, false).is_empty());
+        assert_eq!(
+            diff(r#"{"a":[{"x":1}]}"#, r#"{"a":[{"x":1},{"x":2}]}"#, false),
+            [r#"`a` must not include {"x":2}"#]
+        );
     }
 
     #[test]

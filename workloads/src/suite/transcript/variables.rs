@@ -95,8 +95,8 @@ impl VariableScope {
             .any(|name| self.names.contains(name))
     }
 
-    /// Returns whether `value` contains no pattern syntax, so that it is compared as a whole.
-    /// Objects are never literal, because they are matched field by field.
+    /// Returns whether `value` contains no pattern syntax, so that its strings stand for
+    /// themselves. Objects are never literal, because that is decided for each field.
     pub(super) fn is_literal(&self, value: &Value) -> bool {
         if value.is_object() {
             return false;

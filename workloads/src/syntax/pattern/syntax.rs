@@ -74,7 +74,7 @@ impl Pattern {
         is_literal: &dyn Fn(&Value) -> bool,
     ) -> Result<Self, PatternError> {
         if is_literal(value) {
-            return Ok(Self::Literal(value.clone()));
+            return Ok(Self::constant(value));
         }
 
         match value {
@@ -88,6 +88,31 @@ impl Pattern {
             Value::Array(elements) => Self::parse_list(elements, is_literal),
             Value::Object(object) => Self::parse_object(object, is_literal),
             other => Ok(Self::Literal(other.clone())),
+        }
+    }
+
+    /// Returns the pattern of a value whose strings are not patterns. Its objects still accept
+    /// extra fields, but its lists accept no extra elements.
+    fn constant(value: &Value) -> Self {
+        match value {
+            Value::Object(object) => {
+                let fields = object.iter().map(|(name, field)| {
+                    (Self::Literal(name.as_str().into()), Self::constant(field))
+                });
+                Self::Map(fields.collect())
+            }
+            Value::Array(elements) => {
+                let items = Vec::from_iter(elements.iter().map(Self::constant));
+                if items.iter().all(|item| matches!(item, Self::Literal(_))) {
+                    return Self::Literal(value.clone());
+                }
+                Self::List {
+                    items,
+                    has_more: false,
+                    is_ordered: true,
+                }
+            }
+            _ => Self::Literal(value.clone()),
         }
     }
 
