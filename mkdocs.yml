@@ -52,6 +52,7 @@ nav:
       - reference/programs.md
       - reference/suites.md
       - reference/workload-files.md
+      - reference/scripts.md
       - reference/scenarios.md
       - reference/campaign-files.md
       - reference/test-commands.md

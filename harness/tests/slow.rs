@@ -4,6 +4,7 @@
 //! Where a folder has tests of both tiers, this file lists the modules of this tier.
 
 mod applications;
+mod authors;
 mod caches;
 mod campaigns;
 mod cli {

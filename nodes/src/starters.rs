@@ -2,7 +2,7 @@
 //!
 //! A starter responds to `init` and rejects every other request with error 10. A comment marks
 //! where to add handlers and lists the workload's requests. The templates are in `nodes/starters/`,
-//! where a line with `{{rpcs}}` is replaced by that list.
+//! where a line with `{{rpcs}}` is replaced by that list. Those in `http/` respond with status 501.
 //!
 //! [`LABRPC`] is an adapter rather than an empty node. It wraps a Raft implementation written for
 //! the Go package `labrpc`. [`QUORUM_KV`] is an HTTP server without replication, and its client.
@@ -11,7 +11,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 /// The starter template for one programming language.
-#[derive(Debug)]
+#[derive(Debug, Clone, Copy)]
 pub struct Language {
     /// The language's name on the command line.
     pub name: &'static str,
@@ -23,6 +23,8 @@ pub struct Language {
     pub build: Option<&'static str>,
     /// The template files. The first is the one that the user should edit.
     files: &'static [Template],
+    /// The files of a node that serves HTTP instead. Empty if there is no such starter.
+    http_files: &'static [Template],
     readme: &'static str,
 }
 
@@ -36,6 +38,12 @@ struct Template {
 /// The plain-text description of a workload, for insertion into a starter.
 #[derive(Debug, Clone, Copy)]
 pub struct WorkloadDocs<'a> {
+    /// The name of the exercise.
+    pub name: &'a str,
+    /// The argument of `splitbrain grade`, quoted for a shell.
+    pub suite: &'a str,
+    /// Whether that argument is a workload, which `splitbrain test` accepts too.
+    pub is_workload: bool,
     /// The requests and their responses, for a comment in the source file.
     pub messages: &'a str,
     /// The full description, for the README.
@@ -60,6 +68,7 @@ pub const LANGUAGES: &[Language] = &[
         bin: "./node.py",
         build: None,
         files: &[template!("python", "node.py", true)],
+        http_files: &[template!("http/python", "node.py", true)],
         readme: README,
     },
     Language {
@@ -69,6 +78,10 @@ pub const LANGUAGES: &[Language] = &[
         build: None,
         files: &[
             template!("go", "main.go", false),
+            template!("go", "go.mod", false),
+        ],
+        http_files: &[
+            template!("http/go", "main.go", false),
             template!("go", "go.mod", false),
         ],
         readme: README,
@@ -82,6 +95,10 @@ pub const LANGUAGES: &[Language] = &[
             template!("java", "Node.java", false),
             template!("java", "Json.java", false),
         ],
+        http_files: &[
+            template!("http/java", "Node.java", false),
+            template!("java", "Json.java", false),
+        ],
         readme: README,
     },
     Language {
@@ -90,6 +107,7 @@ pub const LANGUAGES: &[Language] = &[
         bin: "./node.mjs",
         build: None,
         files: &[template!("javascript", "node.mjs", true)],
+        http_files: &[template!("http/javascript", "node.mjs", true)],
         readme: README,
     },
     Language {
@@ -101,6 +119,7 @@ pub const LANGUAGES: &[Language] = &[
             template!("rust", "src/main.rs", false),
             template!("rust", "Cargo.toml", false),
         ],
+        http_files: &[],
         readme: README,
     },
 ];
@@ -126,6 +145,7 @@ pub const LABRPC: Language = Language {
         template!("labrpc", "tester1/annotation.go", false),
         template!("labrpc", "tester1/persister.go", false),
     ],
+    http_files: &[],
     readme: include_str!("../starters/labrpc/README.md"),
 };
 
@@ -140,10 +160,23 @@ pub const QUORUM_KV: Language = Language {
         template!("quorum-kv", "client.go", false),
         template!("quorum-kv", "go.mod", false),
     ],
+    http_files: &[],
     readme: include_str!("../starters/quorum-kv/README.md"),
 };
 
 const README: &str = include_str!("../starters/README.md");
+
+impl Language {
+    /// Returns the starter for a node that serves HTTP, if the standard library has a server.
+    #[must_use]
+    pub fn for_http(&self) -> Option<Self> {
+        (!self.http_files.is_empty()).then_some(Self {
+            files: self.http_files,
+            readme: include_str!("../starters/http/README.md"),
+            ..*self
+        })
+    }
+}
 
 /// Returns all starters: one per language, followed by the `labrpc` adapter.
 pub fn all() -> impl Iterator<Item = &'static Language> + Clone {
@@ -163,12 +196,7 @@ pub fn find_language(name: &str) -> Option<&'static Language> {
 ///
 /// Fails with `AlreadyExists`, before writing anything, if one of the files exists. Other I/O
 /// errors are passed through.
-pub fn write(
-    language: &Language,
-    workload: &str,
-    docs: WorkloadDocs<'_>,
-    dir: &Path,
-) -> io::Result<Vec<PathBuf>> {
+pub fn write(language: &Language, docs: WorkloadDocs<'_>, dir: &Path) -> io::Result<Vec<PathBuf>> {
     let readme = Template {
         path: "README.md",
         text: language.readme,
@@ -186,7 +214,7 @@ pub fn write(
         if let Some(parent) = path.parent() {
             std::fs::create_dir_all(parent)?;
         }
-        std::fs::write(path, render_template(file.text, language, workload, docs))?;
+        std::fs::write(path, render_template(file.text, language, docs))?;
         if file.executable {
             make_executable(path)?;
         }
@@ -207,17 +235,36 @@ pub const SERVER: [(&str, &str); 3] = [
     ("server.py", include_str!("../starters/server/server.py")),
 ];
 
+/// The name and the contents of each file of the starter for a teacher's exercise.
+pub const EXERCISE: [(&str, &str); 5] = [
+    (
+        "suite.toml",
+        include_str!("../starters/exercise/suite.toml"),
+    ),
+    (
+        "auction.toml",
+        include_str!("../starters/exercise/auction.toml"),
+    ),
+    ("check.py", include_str!("../starters/exercise/check.py")),
+    (
+        "solution.py",
+        include_str!("../starters/exercise/solution.py"),
+    ),
+    ("README.md", include_str!("../starters/exercise/README.md")),
+];
+
 /// Substitutes the placeholders in a template.
-fn render_template(
-    text: &str,
-    language: &Language,
-    workload: &str,
-    docs: WorkloadDocs<'_>,
-) -> String {
+fn render_template(text: &str, language: &Language, docs: WorkloadDocs<'_>) -> String {
     let source = language.files[0].path;
     let build = match language.build {
         Some(command) => format!("Rebuild it after every change:\n\n    {command}\n\n"),
         None => String::new(),
+    };
+    let test = if docs.is_workload {
+        "Or run a single test and inspect the result:\n\n    \
+         splitbrain test -w {{suite}} --bin {{bin}}\n\n"
+    } else {
+        ""
     };
 
     let mut rendered = String::new();
@@ -236,7 +283,9 @@ fn render_template(
     }
 
     rendered
-        .replace("{{workload}}", workload)
+        .replace("{{test}}", test)
+        .replace("{{workload}}", docs.name)
+        .replace("{{suite}}", docs.suite)
         .replace("{{source}}", source)
         .replace("{{build}}", &build)
         .replace("{{bin}}", language.bin)
@@ -262,19 +311,23 @@ mod tests {
     fn substitutes_all_placeholders() {
         let messages = r#"  request: {"type":"echo","echo":"hi"}"#;
         let docs = WorkloadDocs {
+            name: "echo",
+            suite: "echo",
+            is_workload: true,
             messages,
             description: messages,
         };
-        for language in LANGUAGES {
+        let for_http = Vec::from_iter(LANGUAGES.iter().filter_map(Language::for_http));
+        for language in LANGUAGES.iter().chain(&for_http) {
             for file in language.files {
-                let text = render_template(file.text, language, "echo", docs);
+                let text = render_template(file.text, language, docs);
                 assert!(!text.contains("{{"), "{text}");
             }
 
-            let source = render_template(language.files[0].text, language, "echo", docs);
+            let source = render_template(language.files[0].text, language, docs);
             assert!(source.contains(messages));
 
-            let readme = render_template(README, language, "echo", docs);
+            let readme = render_template(language.readme, language, docs);
             assert!(!readme.contains("{{"), "{readme}");
             assert!(readme.contains(&format!("splitbrain grade echo --bin {}", language.bin)));
         }

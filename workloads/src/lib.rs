@@ -40,7 +40,8 @@ pub mod syntax;
 pub mod timeline;
 mod workload;
 
-pub use checks::launcher::{LaunchError, Launcher, refuse_model};
+pub use checks::launcher::{LaunchError, Launcher};
+pub use checks::script::FIRST_VIOLATION_STAT;
 pub use checks::side_channel::SIDE_CHANNEL;
 pub use client::conflict::{Conflict, MAX_COMPETITORS};
 pub use client::generator::{
@@ -60,6 +61,7 @@ pub use loader::scenarios::{
 };
 pub use monitor::Monitor;
 pub use options::RunOptions;
+pub use rules::Script;
 pub use workload::scenario;
 pub use workload::scenario::Scenario;
 pub use workload::variant::{UnknownVariantError, Variant, VariantTable, VariantTables};

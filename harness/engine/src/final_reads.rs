@@ -66,7 +66,7 @@ impl Engine<'_> {
         let mut silence_ns = self.silence_ns();
         let is_large = self.plan.options.node_count > MAX_NODES_OF_LONG_SILENCE;
         let planned_rounds = self.plan.rounds.len();
-        if self.cx.milestones.rounds < planned_rounds || (planned_rounds > 0 && is_large) {
+        if self.cx.milestones.rounds.len() < planned_rounds || (planned_rounds > 0 && is_large) {
             // That is too short to tell a storm from a backlog.
             silence_ns = silence_ns.min(SHORT_SILENCE_NS);
         } else {
@@ -246,7 +246,7 @@ impl Engine<'_> {
         if pass.is_closing {
             return self.phase_after_final_reads();
         }
-        match self.plan.round(self.cx.milestones.rounds) {
+        match self.plan.round(self.cx.milestones.rounds.len()) {
             None => self.start_closing_round(pass),
             Some(_) if self.cx.checks.has_round_failed() => self.phase_after_final_reads(),
             Some(round) => {

@@ -115,8 +115,8 @@ pub struct HostLimits {
 pub struct Milestones {
     /// The start of the first main phase.
     pub main_phase_ns: Option<TimeNs>,
-    /// The number of rounds that have started, apart from the closing round.
-    pub rounds: usize,
+    /// The start of each round so far, apart from the closing round.
+    pub rounds: Vec<TimeNs>,
     /// The end of the tests, or else of the main phase.
     pub work_end_ns: Option<TimeNs>,
     /// The number of packets until then, since a test first sent or received one.
@@ -172,13 +172,13 @@ pub struct Engine<'a> {
 }
 
 impl<'a> Engine<'a> {
-    /// Creates the engine for a plan that needs no custom model. Call `start` to start the run.
+    /// Creates the engine for a plan that needs no model or script. Call `start` to start the run.
     #[must_use]
     pub fn new(plan: &'a Plan, scenario: &'a Scenario, limits: HostLimits) -> Self {
-        Self::with_launcher(plan, scenario, limits, &workloads::refuse_model)
+        Self::with_launcher(plan, scenario, limits, &workloads::LaunchError::Unsupported)
     }
 
-    /// Creates an engine whose checks start custom models with `launcher`.
+    /// Creates an engine whose checks start custom models and scripts with `launcher`.
     #[must_use]
     pub fn with_launcher(
         plan: &'a Plan,

@@ -341,8 +341,8 @@ impl Engine<'_> {
 
     fn start_round(&mut self, end_ns: TimeNs) {
         let milestones = &mut self.cx.milestones;
-        let is_first = milestones.rounds == 0;
-        milestones.rounds += 1;
+        let is_first = milestones.rounds.is_empty();
+        milestones.rounds.push(self.cx.now_ns);
         milestones.main_phase_ns.get_or_insert(self.cx.now_ns);
         self.cx.timers.schedule(end_ns, Timer::Phase);
 

@@ -96,14 +96,15 @@ pub(crate) enum Command {
         #[arg(long)]
         bug: Option<String>,
     },
-    /// Create a starter node, or a scenario for a server.
+    /// Create a starter node, an exercise, or a scenario for a server.
     New {
         /// python, go, java, javascript, rust or labrpc.
         ///
         /// labrpc is an adapter for raft.go from the MIT 6.5840 labs.
         language: String,
-        /// A workload name (see `splitbrain list workloads`) or file.
+        /// A workload or a suite, by its name (see `splitbrain list`) or its file.
         ///
+        /// `exercise` writes a workload, a check, a suite and a solution for a teacher to edit.
         /// `server` writes a server scenario with an adapter, and the name of a built-in server
         /// scenario copies that one. `model` writes a custom model.
         workload: String,
@@ -112,7 +113,7 @@ pub(crate) enum Command {
     },
     /// Check support for virtual time, sandboxing and node languages.
     Doctor,
-    /// Print a JSON Schema, a shell completion script or the man page.
+    /// Generate a JSON Schema, shell completions, the man page or an autograder.
     #[command(
         subcommand,
         subcommand_value_name = "KIND",

@@ -12,6 +12,7 @@
 //!   runs.
 
 mod args;
+mod check_programs;
 mod commands;
 mod flags;
 mod logging;
@@ -195,7 +196,7 @@ fn run(cli: &mut Cli, matches: &ArgMatches) -> Result<Exit, FatalError> {
             dir,
         } => commands::new::run(language, workload, dir.as_deref(), &output, settings),
         Command::Doctor => commands::doctor::run(&output),
-        Command::Generate(kind) => commands::generate::run(*kind, Cli::command()),
+        Command::Generate(kind) => commands::generate::run(kind, Cli::command(), &output, settings),
     };
 
     // This comes last, so that the entries which the command has used are guarded.

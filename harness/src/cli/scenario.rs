@@ -68,6 +68,7 @@ fn load_with_files(
         return Ok(scenario_of(&workload::find(loader, base, name, settings)?));
     }
 
+    let text = super::check_programs::resolve(text, &path, settings)?;
     let dir = path.with_file_name("");
     let find = |name: &str| workload::find(loader, &dir, name, settings).map_err(Box::from);
     let invalid = |errors| FatalError::invalid_file("scenario", name, &errors);

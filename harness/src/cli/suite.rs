@@ -58,6 +58,7 @@ pub(crate) fn load(name: &str, settings: &Settings) -> Result<Suite, FatalError>
         return Ok(Suite::from_workload(&workload));
     }
 
+    let text = super::check_programs::resolve(text, path, settings)?;
     let base = path.parent().unwrap_or(Path::new(""));
     let find =
         |name: &str| scenario::load_for_suite(&files, base, name, settings).map_err(Box::from);

@@ -6,15 +6,12 @@ use std::sync::Arc;
 use checker::formatting::format_list;
 use results::Exit;
 use workloads::fault::Fault;
-use workloads::loader::is_toml_name;
-use workloads::loader::{FileLoader, find_model_path};
+use workloads::loader::{FileLoader, is_toml_name};
 use workloads::{Workload, workload_by_name};
 
 use super::output::Output;
-use super::{FatalError, names};
-use crate::prepare::check_program;
+use super::{FatalError, check_programs, names};
 use crate::program::Settings;
-use crate::program::settings::Fact;
 
 /// Finds a built-in workload by name, or loads a `.toml` workload file relative to `base`.
 pub(crate) fn find(
@@ -32,32 +29,9 @@ pub(crate) fn find(
         .sources
         .read_text(&path)
         .map_err(|error| FatalError::unreadable(name, &error))?;
-    let text = settings
-        .sources
-        .remember(&path, Fact::SelfContainedText, || {
-            resolve_model(text, &path, settings)
-        })?;
+    let text = check_programs::resolve(text, &path, settings)?;
     let invalid_file = |errors| FatalError::invalid_file("workload", name, &errors);
     loader.load_workload(name, &text).map_err(invalid_file)
-}
-
-/// Replaces the path of the custom model in the text of the workload file `file` by an absolute
-/// one, so that workers and replays find it.
-fn resolve_model(mut text: String, file: &Path, settings: &Settings) -> Result<String, FatalError> {
-    let Some((model, span)) = find_model_path(&text) else {
-        return Ok(text);
-    };
-    let path = file
-        .with_file_name(&model)
-        .canonicalize()
-        .map_err(|error| {
-            let message = format!("{}: cannot find the model {model}: {error}", file.display());
-            FatalError::new(Exit::NoInput, message)
-        })?;
-    let path = path.to_string_lossy();
-    check_program::approve(&path, settings);
-    text.replace_range(span, &serde_json::Value::from(path).to_string());
-    Ok(text)
 }
 
 /// Finds a workload that is named on the command line.

@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 
 use results::writing::Inputs;
 use sandbox::lookup;
-use workloads::loader::find_model_path;
 use workloads::suite::{Item, ItemKind};
 
 use super::layout::SubmissionLayout;
@@ -104,25 +103,13 @@ impl CellHasher<'_> {
         let ItemKind::Run(run) = &item.kind else {
             return;
         };
-        if let Ok(scenario) = workloads::resolve_scenario(&run.options) {
-            add_scenario(fingerprint, scenario, self.settings);
-        }
-        for path in self.models_of(run.options.workload_text.as_deref()) {
-            add_given_program(
-                fingerprint,
-                &Program::new(path, &[]),
-                "model",
-                self.settings,
-            );
-        }
-    }
-
-    /// Returns the custom models that the definition of a workload or a scenario may name.
-    fn models_of(&self, definition: Option<&str>) -> Vec<String> {
-        match definition.map(find_model_path) {
-            None => Vec::new(),
-            Some(Some((path, _))) => vec![path],
-            Some(None) => Vec::from_iter(self.settings.sources.models()),
+        let Ok(scenario) = workloads::resolve_scenario(&run.options) else {
+            return;
+        };
+        add_scenario(fingerprint, scenario, self.settings);
+        for path in scenario.workload.programs() {
+            let program = Program::new(path, &[]);
+            add_given_program(fingerprint, &program, "model", self.settings);
         }
     }
 

@@ -16,7 +16,7 @@ pub(crate) mod terminal;
 pub(crate) mod tool;
 
 use std::os::unix::process::CommandExt;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 use std::process::{Child, Command};
 use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 use std::time::Duration;
@@ -243,4 +243,19 @@ pub(crate) fn is_signal_ignored(signal: i32) -> bool {
         let result = sigaction(signal, std::ptr::null(), &raw mut action);
         result == 0 && action.sa_sigaction == SIG_IGN
     }
+}
+
+/// Removes the `.` and `..` components of `path`, as if it had no symbolic links.
+pub(crate) fn normalize_path(path: &Path) -> PathBuf {
+    let mut normal = PathBuf::new();
+    for component in path.components() {
+        match component {
+            Component::CurDir => {}
+            Component::ParentDir if normal.file_name().is_some() => {
+                normal.pop();
+            }
+            other => normal.push(other),
+        }
+    }
+    normal
 }

@@ -23,6 +23,13 @@ pub(super) fn is_manifest(path: &Path) -> bool {
     path.ends_with("package.json") || path.ends_with("pyproject.toml") || is_gemspec(path)
 }
 
+/// Returns the custom models and scripts that a copy of the teacher's file at `path` names.
+pub(super) fn programs_of_checks(path: &Path, text: &str) -> Vec<PathBuf> {
+    let programs = workloads::loader::find_programs(text).into_iter();
+    let paths = programs.map(|program| path.with_file_name(program.path.trim_start_matches("./")));
+    paths.collect()
+}
+
 fn is_gemspec(path: &Path) -> bool {
     path.extension() == Some("gemspec".as_ref())
 }

@@ -23,7 +23,7 @@
 //! - `links`: refuses paths that lead out of a submission.
 //! - `copy`: makes the exact copies in which the programs of a scenario work.
 //! - [`scenario`]: builds and installs the programs of a scenario.
-//! - `check_program`: builds and runs the program that implements a custom model.
+//! - `check_program`: builds and runs custom models and the scripts of rules.
 //!
 //! File names and contents are untrusted. They reach a command line only as
 //! [`DerivedArgs`](crate::program::DerivedArgs), which grant no access.

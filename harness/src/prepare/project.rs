@@ -13,6 +13,7 @@ use sandbox::lookup;
 use serde_json::Value;
 use walkdir::DirEntry;
 use workloads::language::{Language, is_header};
+use workloads::loader::is_toml_name;
 
 use super::bundle::is_project_document;
 use super::declared::{self, PythonScript};
@@ -101,6 +102,7 @@ impl Project {
         let mut total_bytes = 0;
         let mut other_sources = Vec::new();
         let mut manifests = Vec::new();
+        let mut check_programs = BTreeSet::new();
         for entry in walk(root).take(MAX_ENTRIES).flatten() {
             let path = entry.path().strip_prefix(root).unwrap_or(root);
             if is_header(path)
@@ -122,6 +124,10 @@ impl Project {
 
             if declared::is_manifest(path) {
                 manifests.push(path.to_owned());
+            } else if is_toml_name(&path.to_string_lossy()) {
+                let text = project.read(path);
+                total_bytes += text.len();
+                check_programs.extend(declared::programs_of_checks(path, &text));
             } else if is_foreign_source(path) && !has_own_interpreter(entry.path()) {
                 other_sources.push(path.to_owned());
             } else if let Some(language) = detect_language(entry.path()) {
@@ -133,6 +139,9 @@ impl Project {
             }
         }
 
+        project
+            .files
+            .retain(|file| !check_programs.contains(&file.path));
         let programs = manifests
             .iter()
             .flat_map(|manifest| declared::find_programs(&project, manifest));

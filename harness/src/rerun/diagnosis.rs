@@ -62,7 +62,7 @@ pub(crate) fn diagnose(
     let target = Target::from_checks(&run.checks).expect("the run has failed");
     let mut start = plan.clone();
     // The failed round alone has few kinds of fault, and is cheap to run again.
-    let last_index = run.stats.rounds.and_then(|count| count.checked_sub(1));
+    let last_index = run.failed_round().and_then(|count| count.checked_sub(1));
     if let Some(round) = last_index.and_then(|index| plan.round(index))
         && has_time()
     {

@@ -67,7 +67,7 @@ pub(super) fn write_verdict(
     let suffix = if plan.rounds.is_empty() {
         early_stop_suffix(plan, milestones.main_phase_ns.and(milestones.violation_ns))
     } else {
-        round_suffix(plan, milestones.rounds, base.verdict)
+        round_suffix(plan, milestones.rounds.len(), base.verdict)
     };
     let mut document = VerdictDocument {
         summary: format!("{}{suffix}", base.summary),
@@ -96,7 +96,8 @@ pub(super) fn write_verdict(
         options: plan.options.to_fields().into(),
         stats: Stats {
             syncs: run.outcome.syncs,
-            rounds: (!plan.rounds.is_empty()).then_some(milestones.rounds),
+            rounds: (!plan.rounds.is_empty()).then_some(milestones.rounds.len()),
+            round_starts_s: round_starts_s(plan, &milestones.rounds),
             ops: report.stats.ops,
             by_f: report.stats.by_f,
             during_faults: report.stats.during_faults,
@@ -311,6 +312,11 @@ fn round_suffix(plan: &Plan, started: usize, verdict: Verdict) -> String {
     } else {
         String::new()
     }
+}
+
+fn round_starts_s(plan: &Plan, starts_ns: &[u64]) -> Vec<f64> {
+    let drawn = starts_ns.iter().take(plan.rounds.len());
+    drawn.map(|&ns| ns as f64 / 1e9).collect()
 }
 
 fn node_reports(plan: &Plan, reports: Vec<driver::NodeReport>) -> Vec<NodeReport> {

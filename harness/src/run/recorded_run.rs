@@ -239,12 +239,12 @@ impl RecordedRun {
             .is_own_environment(&self.plan_json, settings)
     }
 
-    /// Returns the launcher for commands that only read the run. A foreign run starts no model.
+    /// Returns the launcher for commands that only read the run. A foreign run starts nothing.
     pub(crate) fn launcher<'a>(&self, settings: &'a Settings) -> &'a dyn Launcher {
         if self.is_recorded_by_current_user(settings) {
             return settings;
         }
-        &|path: &str| Err(LaunchError::ForeignRun(path.to_owned()))
+        &LaunchError::ForeignRun
     }
 
     /// Returns true if the run used real time, and is therefore not exactly reproducible.

@@ -78,11 +78,11 @@ fn starter_model_checks_a_counter() {
 }
 
 #[test]
-fn rule_that_compares_messages_points_to_custom_models() {
+fn rule_that_compares_messages_points_to_scripts() {
     let env = require!(TestEnv::with_any_clock());
     let command = "splitbrain test -w $FIXTURES/histories/auction.toml --bin cat 2>&1";
 
     let errors = env.assert_exits(command, 78).stdout;
 
-    assert!(errors.contains("write a custom model"), "{errors}");
+    assert!(errors.contains("give the rule a `script`"), "{errors}");
 }

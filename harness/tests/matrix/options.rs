@@ -24,7 +24,7 @@ const DELAY: &str = "nemesis=[\"delay\"]";
 
 /// Every option, with a value, and another option without which it may be refused. The values are
 /// valid in both JSON and TOML.
-const OPTIONS: [(&str, &str, &str); 42] = [
+const OPTIONS: [(&str, &str, &str); 43] = [
     ("availability", "0.5", ""),
     ("concurrency", "3", ""),
     ("date", "\"2030-06-01\"", ""),
@@ -39,6 +39,7 @@ const OPTIONS: [(&str, &str, &str); 42] = [
     ("level", "\"linearizable\"", ""),
     ("liveness", "\"all\"", ""),
     ("loss", "0.5", ""),
+    ("max_idle", "0.2", "time_limit=2"),
     ("max_latency_max", "0.001", ""),
     ("max_latency_median", "0.001", ""),
     ("max_msgs_per_op", "0.001", ""),

@@ -150,6 +150,7 @@ fn stats() -> Stats {
     };
     Stats {
         rounds: None,
+        round_starts_s: Vec::new(),
         syncs: None,
         during_faults: 40,
         ops: OpCounts {

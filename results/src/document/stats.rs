@@ -28,6 +28,9 @@ pub struct Stats {
     /// The number of rounds that have started. Present only if the run has the option `rounds`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rounds: Option<usize>,
+    /// The time at which each of those rounds has started, in seconds.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub round_starts_s: Vec<f64>,
     /// The latency of successful (`ok`) operations, in milliseconds.
     pub latency_ms: LatencyMs,
     /// The duration of the run in seconds of virtual time. Null for a run in real time.

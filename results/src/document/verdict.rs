@@ -189,6 +189,24 @@ impl VerdictDocument {
         rank_failures(checks).first().copied()
     }
 
+    /// Returns the position of the drawn round that has failed, from 1. A run stops in that round,
+    /// unless only a script has found the failure.
+    #[must_use]
+    pub fn failed_round(&self) -> Option<usize> {
+        let stat = Self::primary_failure(&self.checks)
+            .and_then(|check| check.stats.get(workloads::FIRST_VIOLATION_STAT)?.as_f64());
+        let started = self.stats.rounds?;
+        let Some(failed_s) = stat else {
+            return Some(started);
+        };
+        let starts = &self.stats.round_starts_s;
+        Some(
+            starts
+                .partition_point(|&start_s| start_s <= failed_s)
+                .max(1),
+        )
+    }
+
     /// Returns the number of tests that the runners of a run have skipped.
     #[must_use]
     pub fn count_skipped_tests(checks: &[CheckResult]) -> u64 {

@@ -13,6 +13,8 @@ use crate::run_dir::{RunDirError, world_readable_permissions};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::AsRefStr, strum::EnumString)]
 #[strum(serialize_all = "lowercase")]
 pub enum Export {
+    /// The zip file that grades submissions on Gradescope.
+    Autograder,
     /// A run in one file.
     Bundle,
     /// The table of results.
@@ -108,6 +110,7 @@ impl Export {
 
     fn describe(self) -> &'static str {
         match self {
+            Self::Autograder => "an autograder",
             Self::Bundle => "a bundle",
             Self::Csv => "a CSV table",
             Self::Dot => "a graph",

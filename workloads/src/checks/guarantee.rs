@@ -236,10 +236,10 @@ impl<'a> GuaranteeMonitor<'a> {
 
     fn check_custom_model(&self, path: &str, launcher: &dyn Launcher) -> CheckResult {
         let history = self.history.history();
-        let report = match launcher.launch(path) {
+        let report = match launcher.start_model(path) {
             Ok(model) => Budget::DEFAULT
                 .with_step_limit(MAX_STEPS, |budget| model.check(history, budget, false)),
-            Err(error) => return CheckResult::unknown(self.name, error.to_string()),
+            Err(error) => return CheckResult::unknown(self.name, error.describe_for_model(path)),
         };
         report.into_check_result(self.name, history)
     }

@@ -17,6 +17,7 @@ mod problems;
 mod progress;
 mod recovery;
 mod scenario;
+pub(crate) mod script;
 mod self_reports;
 pub(crate) mod side_channel;
 mod stats;
@@ -40,6 +41,7 @@ pub(crate) use guarantee::MAX_STEPS;
 use panic_guard::PanicGuard;
 pub use panic_guard::{CaughtPanic, catch_panic};
 use scenario::ScenarioResults;
+use script::ScriptMonitor;
 pub use self_reports::{satisfied_assertions, worst_self_report};
 use side_channel::{SIDE_CHANNEL, SideChannelMonitor, SideChannelResult};
 pub use stats::Stats;
@@ -92,10 +94,15 @@ impl<'a> RunChecks<'a> {
     /// Creates the checks for a run of `scenario`.
     #[must_use]
     pub fn new(scenario: &'a Scenario, options: &RunOptions, layout: &Layout) -> Self {
-        Self::with_launcher(scenario, options, layout, &launcher::refuse_model)
+        Self::with_launcher(
+            scenario,
+            options,
+            layout,
+            &launcher::LaunchError::Unsupported,
+        )
     }
 
-    /// Like [`Self::new`], but starts custom models with `launcher`.
+    /// Like [`Self::new`], but starts custom models and scripts with `launcher`.
     #[must_use]
     pub fn with_launcher(
         scenario: &'a Scenario,
@@ -125,6 +132,11 @@ impl<'a> RunChecks<'a> {
                 CheckKind::Monitor(create) => checks.push(create(setup)),
                 CheckKind::ConfiguredMonitor(config) => checks.push(config.create(setup)),
                 CheckKind::Rule(rule) => rules.push((name, rule.as_ref())),
+                CheckKind::Script(rule) => {
+                    let nodes = &all_ids[..layout.node_count];
+                    let monitor = ScriptMonitor::new(name, rule, scenario, nodes, launcher);
+                    checks.push(Box::new(monitor));
+                }
                 CheckKind::CustomModel(spec) => {
                     let monitor = GuaranteeMonitor::for_custom_model(name, spec, options, launcher);
                     checks.push(Box::new(monitor));

@@ -9,6 +9,7 @@
 mod availability;
 mod checks;
 mod file_loader;
+mod programs;
 pub(crate) mod raw;
 pub(crate) mod registry;
 mod requirements;
@@ -22,7 +23,7 @@ use serde_json::Value;
 
 use crate::builtin::{anti_entropy, kafka, lww_kv, txn, vector_kv, versions};
 use crate::client::generator::GeneratorFactory;
-use crate::client::operations::{Operations, is_model_path};
+use crate::client::operations::Operations;
 use crate::fault::Fault;
 use crate::options::{Concurrency, RunOptions};
 use crate::syntax::toml_file::{FileErrors, TomlFile, single_line, strict_schema};
@@ -32,6 +33,7 @@ use raw::WorkloadFile;
 
 pub use crate::workload::WorkloadResolver;
 pub use file_loader::FileLoader;
+pub use programs::{NamedProgram, find_programs};
 pub use scenarios::{ScenarioResolver, is_scenario_file};
 
 /// The generators that are written in Rust, by the names that the `clients` key uses.
@@ -63,19 +65,6 @@ pub fn is_suite_file(text: &str) -> bool {
 pub fn is_toml_name(name: &str) -> bool {
     name.rsplit_once('.')
         .is_some_and(|(_, extension)| extension.eq_ignore_ascii_case("toml"))
-}
-
-/// Returns the path of the custom model that a workload file names, with the byte range of its TOML
-/// string in `text`.
-#[must_use]
-pub fn find_model_path(text: &str) -> Option<(String, std::ops::Range<usize>)> {
-    let (sections, _) = toml::de::DeTable::parse_recoverable(text);
-    let model = sections.get_ref().get("workload")?.get_ref().get("model")?;
-    let path = model
-        .get_ref()
-        .as_str()
-        .filter(|name| is_model_path(name))?;
-    Some((path.to_owned(), model.span()))
 }
 
 /// Returns the JSON Schema of workload files, for use in editors.

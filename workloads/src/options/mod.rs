@@ -6,6 +6,7 @@ mod date;
 pub mod duration;
 mod error;
 mod flags;
+mod idle;
 mod keywords;
 mod latency;
 mod range;
@@ -67,6 +68,11 @@ pub struct RunOptions {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = MAX_ROUNDS))]
     pub rounds: Option<u32>,
+    /// The longest time for which all clients are idle after about ten requests, in seconds. Those
+    /// pauses are part of `time_limit`, which then defaults to 40 times this.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(with = "Seconds::<Option<f64>>")]
+    pub max_idle: Option<f64>,
     /// Mean latency between nodes, in milliseconds. By default, each message has a random latency
     /// of up to 10 ms, and each link delivers messages in order.
     #[serde(with = "Millis::<Option<f64>>")]
@@ -190,6 +196,7 @@ impl Default for RunOptions {
             rate: 5.0,
             time_limit: 60.0,
             rounds: None,
+            max_idle: None,
             latency: None,
             latency_dist: LatencyDist::Constant,
             nemesis: Vec::new(),

@@ -81,6 +81,9 @@ impl RunOptions {
         if let Some(rounds) = self.rounds {
             check("rounds", rounds.into(), 1.0..=MAX_ROUNDS.into())?;
         }
+        if let Some(idle) = self.max_idle {
+            check("max_idle", idle, DURATIONS_S)?;
+        }
         if let Some(gap) = self.uptime_gap {
             check("uptime_gap", gap, 0.0..=MAX_UPTIME_GAP_S)?;
         }

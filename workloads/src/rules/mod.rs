@@ -28,6 +28,7 @@ mod recent;
 mod response;
 mod rule;
 mod rule_check;
+mod script;
 #[cfg(test)]
 mod tests;
 mod unreadable;
@@ -39,3 +40,5 @@ pub(crate) use monitor::RulesMonitor;
 pub(crate) use parse::{RawRule, parse_allowlist_rule};
 pub(crate) use recent::BoundedMap;
 pub(crate) use rule::Rule;
+pub use script::Script;
+pub(crate) use script::ScriptRule;

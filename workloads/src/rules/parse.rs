@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::field_coverage::{ALTERNATIVES_HINT, is_typo_of};
 use super::rule::{ENVELOPE_VARIABLES, MessagePattern, Quorum, Rule, RuleCondition};
+use super::script::{Script, ScriptRule};
 use crate::client::http::lowercase_header_names;
 use crate::options::duration::Seconds;
 use crate::options::{MAX_DURATION_S, MIN_POSITIVE};
@@ -15,11 +16,14 @@ use crate::syntax::pattern::raw::{one_or_many, parse_message, parse_pattern, val
 use crate::syntax::pattern::{Pattern, VarName, to_plain_string};
 use crate::syntax::toml_file::TableCursor;
 
-/// A rule about messages. It has `when` and exactly one condition, such as `one` or `needs`.
+/// A rule about messages. It has `when` and exactly one condition, such as `one` or `needs`, or
+/// else a `script`.
 #[derive(Deserialize, JsonSchema)]
 pub(crate) struct RawRule {
     /// A one-sentence statement of the rule.
     title: Option<String>,
+    /// A program that gets the whole run as JSON, and prints the violations of the rule.
+    script: Option<Script>,
     /// The message pattern that the rule applies to, or a list of patterns.
     when: Option<Value>,
     /// The variables by which messages are grouped.
@@ -103,6 +107,27 @@ pub(crate) fn parse_allowlist_rule(
 }
 
 impl RawRule {
+    /// Returns the rule if it has a script, and reports the keys that only patterns use.
+    pub(crate) fn parse_script(
+        &self,
+        cursor: &mut TableCursor<'_, '_>,
+        name: &str,
+    ) -> Option<ScriptRule> {
+        let script = self.script.clone()?;
+        let table = cursor.to_table();
+        let keys = table.keys().map(String::as_str);
+        let others = Vec::from_iter(keys.filter(|key| !["title", "script"].contains(key)));
+        cursor.reject_keys(&others, "a rule with a `script`");
+
+        let title = self.title(name);
+        Some(ScriptRule { title, script })
+    }
+
+    fn title(&self, name: &str) -> String {
+        let title = self.title.as_deref().unwrap_or(name);
+        title.trim_end_matches('.').to_owned()
+    }
+
     /// Parses and validates the rule, reporting errors to `cursor`. Returns `None` if no rule can
     /// be built.
     pub(crate) fn parse(&self, cursor: &mut TableCursor<'_, '_>, name: &str) -> Option<Rule> {
@@ -134,9 +159,8 @@ impl RawRule {
             }
         }
 
-        let title = self.title.as_deref().unwrap_or(name);
         Some(Rule {
-            title: title.trim_end_matches('.').to_owned(),
+            title: self.title(name),
             when,
             condition,
             related,

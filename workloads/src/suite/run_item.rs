@@ -102,7 +102,10 @@ impl RawRun {
         find: ScenarioResolver<'_>,
     ) -> RunItem {
         for (name, rule) in &self.rule {
-            rule.parse(&mut file.cursor(&format!("{path}.rule.{name}")), name);
+            let cursor = &mut file.cursor(&format!("{path}.rule.{name}"));
+            if rule.parse_script(cursor, name).is_none() {
+                rule.parse(cursor, name);
+            }
         }
         let is_valid = !file.has_errors();
 

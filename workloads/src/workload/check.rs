@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::COMMON_CHECKS;
 use crate::monitor::{MonitorFactory, MonitorSettings};
-use crate::rules::{RawRule, Rule};
+use crate::rules::{RawRule, Rule, ScriptRule};
 use crate::syntax::toml_file::{TomlFile, single_line};
 
 /// The definition of one check of a workload.
@@ -43,9 +43,25 @@ impl CheckDef {
                 let error = format!("a check named `{name}` already exists: rename this rule");
                 cursor.error("", error);
             }
-            if let Some(rule) = rule.parse(cursor, name) {
+            if let Some(rule) = rule.parse_script(cursor, name) {
+                checks.push(Self {
+                    name: single_line(name),
+                    doc: single_line(&format!("{}.", rule.title)),
+                    kind: CheckKind::Script(rule),
+                });
+            } else if let Some(rule) = rule.parse(cursor, name) {
                 checks.push(Self::from_rule(name, rule));
             }
+        }
+    }
+
+    /// Returns the path of the user's program that implements the check, if there is one.
+    #[must_use]
+    pub fn program(&self) -> Option<&str> {
+        match &self.kind {
+            CheckKind::CustomModel(spec) => Some(&spec.path),
+            CheckKind::Script(rule) => Some(rule.script.path()),
+            _ => None,
         }
     }
 
@@ -72,6 +88,8 @@ pub(crate) enum CheckKind {
     ConfiguredMonitor(Arc<dyn MonitorSettings>),
     /// Evaluates a message rule from the workload file.
     Rule(Arc<Rule>),
+    /// Passes the whole run to a program.
+    Script(ScriptRule),
 }
 
 /// A custom model, with the operations that it covers.

@@ -277,6 +277,18 @@ impl Workload {
         })
     }
 
+    /// Returns the paths of the custom model and the scripts.
+    pub fn programs(&self) -> impl Iterator<Item = &str> {
+        self.checks.iter().filter_map(CheckDef::program)
+    }
+
+    /// Returns whether a rule has a script.
+    #[must_use]
+    pub fn has_script(&self) -> bool {
+        let is_script = |check: &CheckDef| matches!(check.kind, CheckKind::Script(_));
+        self.checks.iter().any(is_script)
+    }
+
     /// Returns whether "key does not exist" is a regular answer to the function `f`.
     #[must_use]
     pub fn allows_missing_key(&self, f: &str) -> bool {
@@ -309,7 +321,9 @@ impl Workload {
             CheckKind::Guarantee(spec) => spec.guarantee.level == Level::Eventual,
             CheckKind::Monitor(create) => create(setup).is_eventual(),
             CheckKind::Rule(rule) => rule.is_eventual,
-            CheckKind::ConfiguredMonitor(_) | CheckKind::CustomModel(_) => false,
+            CheckKind::ConfiguredMonitor(_) | CheckKind::CustomModel(_) | CheckKind::Script(_) => {
+                false
+            }
         })
     }
 

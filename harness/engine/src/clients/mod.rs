@@ -43,7 +43,7 @@ use super::ids::ClientId;
 use super::node_state::Node;
 use super::phases::Phase;
 use super::recorder::Message;
-use crate::plan::Plan;
+use crate::plan::{IdlePeriods, Plan};
 use referrals::Referral;
 use script_timing::ScriptTiming;
 
@@ -85,6 +85,8 @@ pub(super) struct Clients<'a> {
     /// The script of a shrunk run has none, because its times are exact.
     script_timing: Option<ScriptTiming>,
     agenda: agenda::Agenda,
+    /// The pauses of the current round.
+    idle_periods: IdlePeriods,
     history: OpRecorder,
     /// Number of operations invoked.
     op_count: u64,
@@ -228,6 +230,7 @@ impl<'a> Clients<'a> {
                 .map(|scripts| ScriptTiming::new(plan, scripts)),
             scripts: own_scripts.or_else(|| plan.script_by_client()),
             agenda: agenda::Agenda::default(),
+            idle_periods: IdlePeriods::default(),
             op_count: 0,
             unanswered_final_ops: 0,
             has_served_final_op: false,
@@ -289,6 +292,7 @@ impl<'a> Clients<'a> {
             return;
         }
         self.agenda.on_round_start(cx);
+        self.idle_periods = cx.plan.idle_periods(&cx.round);
         if cx.round.rate == 0.0 && !self.agenda.is_active() {
             return;
         }

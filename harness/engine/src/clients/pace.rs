@@ -16,7 +16,12 @@ impl Clients<'_> {
     /// Sets the timer for a client's next operation. If the run explores schedules, it moves up to
     /// the preceding burst, so that handlers overlap. Half of the clients take part in an average
     /// burst.
-    pub(super) fn schedule_op(&self, cx: &mut Context<'_>, client: ClientId) {
+    pub(super) fn schedule_op(&mut self, cx: &mut Context<'_>, client: ClientId) {
+        if let Some(&start_ns) = cx.milestones.rounds.last() {
+            let next_ns = &mut self.all[client.0].next_op_ns;
+            *next_ns = start_ns + self.idle_periods.postpone(next_ns.saturating_sub(start_ns));
+        }
+
         let options = &cx.plan.options;
         let mut at_ns = self.all[client.0].next_op_ns;
         if options.explore.is_some()

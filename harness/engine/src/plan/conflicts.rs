@@ -71,8 +71,17 @@ impl Plan {
             }
         }
 
+        let idle = self.idle_periods(round);
         for &client in &queue {
-            agendas[client].extend(self.draw_ordinary_turns(round, conflicts.span_ns, client));
+            for turn in &mut agendas[client] {
+                turn.at_ns = idle.postpone(turn.at_ns);
+            }
+            let ordinary = self.draw_ordinary_turns(round, conflicts.span_ns, client);
+            agendas[client].extend(
+                ordinary
+                    .into_iter()
+                    .filter(|turn| !idle.contains(turn.at_ns)),
+            );
             let turns = agendas[client].make_contiguous();
             turns.sort_by_key(|turn| turn.at_ns);
         }

@@ -1,15 +1,18 @@
-//! `splitbrain generate`: prints a JSON Schema, a completion script or the man page.
+//! `splitbrain generate`: prints a JSON Schema, a completion script or the man page, or writes an
+//! autograder.
 
 use clap::{Command, Subcommand, ValueEnum};
 use clap_complete::Shell;
 use results::Exit;
 use results::schema::schema_by_name;
 
+use super::autograder::{self, AutograderArgs};
 use crate::cli::FatalError;
 use crate::cli::output::{Output, help};
+use crate::program::Settings;
 
-/// The file that `splitbrain generate` prints.
-#[derive(Debug, Clone, Copy, Subcommand)]
+/// The file that `splitbrain generate` makes.
+#[derive(Debug, Subcommand)]
 pub(crate) enum GenerateKind {
     /// The JSON Schema of a result document or an input file.
     Schema {
@@ -25,6 +28,8 @@ pub(crate) enum GenerateKind {
     },
     /// The man page, in roff format.
     Man,
+    /// The zip file of an autograder for Gradescope.
+    Gradescope(AutograderArgs),
 }
 
 /// The document or file type whose JSON Schema is printed.
@@ -55,14 +60,20 @@ pub(crate) enum SchemaName {
 }
 
 /// Runs `splitbrain generate`. `root` describes the whole command line.
-pub(crate) fn run(kind: GenerateKind, mut root: Command) -> Result<Exit, FatalError> {
+pub(crate) fn run(
+    kind: &GenerateKind,
+    mut root: Command,
+    output: &Output,
+    settings: &Settings,
+) -> Result<Exit, FatalError> {
     let mut text = Vec::new();
     match kind {
-        GenerateKind::Schema { name } => text = schema(name).into_bytes(),
+        GenerateKind::Schema { name } => text = schema(*name).into_bytes(),
         GenerateKind::Completions { shell } => {
-            clap_complete::generate(shell, &mut root, "splitbrain", &mut text);
+            clap_complete::generate(*shell, &mut root, "splitbrain", &mut text);
         }
         GenerateKind::Man => help::write_man_pages(root, &mut text)?,
+        GenerateKind::Gradescope(args) => return autograder::run(args, output, settings),
     }
     Output::write_stdout(&String::from_utf8_lossy(&text))?;
     Ok(Exit::Valid)

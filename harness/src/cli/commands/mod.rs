@@ -1,5 +1,6 @@
 //! The subcommands, one module each, with their arguments.
 
+mod autograder;
 pub(super) mod campaign;
 pub(super) mod check;
 pub(super) mod check_suite;

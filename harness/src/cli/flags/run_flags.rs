@@ -318,7 +318,7 @@ mod tests {
     use crate::run::{ExecutionMode, test_command};
 
     /// Two values for every option. The first is not the default.
-    const VALUES: [(&str, &str, &str); 42] = [
+    const VALUES: [(&str, &str, &str); 43] = [
         ("availability", "0.5", "'total'"),
         ("concurrency", "7", "'2n'"),
         ("date", "'today'", "'2030-06-01'"),
@@ -333,6 +333,7 @@ mod tests {
         ("level", "'read-committed'", "['serializable']"),
         ("liveness", "'majority'", "'all'"),
         ("loss", "0.1", "0"),
+        ("max_idle", "0.001", "0.002"),
         ("max_latency_max", "600", "0.5"),
         ("max_latency_median", "400", "0.5"),
         ("max_msgs_per_op", "20", "0"),

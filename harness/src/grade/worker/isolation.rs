@@ -29,6 +29,7 @@ pub(super) fn isolate_submissions<S, P>(
     }
 
     let mut course_paths = settings.sources.read_files();
+    course_paths.extend(settings.sources.models().into_iter().map(Into::into));
     let class_dir = first.access.uploads.first().and_then(|file| file.parent());
     course_paths.extend(class_dir.map(Path::to_owned));
     // A plan is JSON.

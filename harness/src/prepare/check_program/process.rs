@@ -1,13 +1,14 @@
-//! Runs the program that implements a custom model, and exchanges lines with it.
+//! Runs the program of a check. A custom model exchanges lines, and a script runs to its end.
 //!
-//! A model belongs to the user rather than to a submission, so it runs outside the sandbox.
+//! Such a program belongs to the user rather than to a submission, so it runs outside the sandbox.
 
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind, Read, Write};
 use std::os::fd::AsFd;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command, Stdio};
+use std::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command, ExitStatus, Stdio};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use checker::{ChannelError, ModelChannel, ProgramModel};
@@ -24,6 +25,10 @@ use crate::program::{Program, Settings, program_argv};
 
 /// The default time that a model may take for one response.
 pub(crate) const MODEL_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time that a script may take for one run.
+pub(super) const SCRIPT_TIMEOUT: Duration = Duration::from_secs(30);
+/// The interval at which a script that has closed its output is asked for its exit status.
+const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(1);
 /// The maximum length of a response.
 const MAX_LINE_BYTES: usize = 16 << 20;
 /// The amount of stderr that is kept for an error message.
@@ -41,39 +46,51 @@ pub(crate) fn start_model(
     timeout: Duration,
     settings: &Settings,
 ) -> Result<ProgramModel, LaunchError> {
-    let program = build_model(path, settings).map_err(|error| start_error(path, &error))?;
-    start_built_model(path, &program, timeout, settings.trust())
+    let program = build(path, settings).map_err(start_error)?;
+    start_built_model(&program, timeout, settings.trust())
 }
 
-/// Like [`start_model`], for the `program` that [`build_model`] has returned.
+/// Like [`start_model`], for the `program` that [`build`] has returned.
 pub(super) fn start_built_model(
-    path: &Path,
     program: &Program,
     timeout: Duration,
     trust: Trust,
 ) -> Result<ProgramModel, LaunchError> {
-    let mut process =
-        ModelProcess::spawn(program, timeout).map_err(|error| start_error(path, &error))?;
+    let mut process = CheckProcess::spawn(program, timeout).map_err(start_error)?;
     // A stack trace quotes the teacher's code.
     if trust == Trust::Submission {
         process.quoted_line_count = 1;
     }
-    ProgramModel::new(Box::new(process)).map_err(LaunchError::Handshake)
+    ProgramModel::new(Box::new(process)).map_err(|error| LaunchError::Handshake(Arc::new(error)))
 }
 
-/// Returns the error for the model at `path`, which could not be built or started.
-pub(super) fn start_error(path: &Path, reason: &dyn std::fmt::Display) -> LaunchError {
-    LaunchError::StartFailed {
-        path: path.display().to_string(),
-        reason: reason.to_string(),
-    }
+/// Runs the script `program` with `input` on its stdin, and returns its stdout.
+pub(super) fn run_script(
+    program: &Program,
+    input: Vec<u8>,
+    timeout: Duration,
+) -> Result<Vec<u8>, LaunchError> {
+    let mut process = CheckProcess::spawn(program, timeout).map_err(start_error)?;
+    process.input = input.into();
+
+    let problem = match process.run_to_end() {
+        Ok(status) if status.success() => return Ok(std::mem::take(&mut process.output)),
+        Ok(status) => format!("has failed ({status})"),
+        Err(error) => match error.kind() {
+            ErrorKind::TimedOut => format!("did not finish within {} s", timeout.as_secs()),
+            ErrorKind::FileTooLarge => "printed more than 16 MiB".to_owned(),
+            _ => format!("could not be reached: {error}"),
+        },
+    };
+    Err(LaunchError::Failed(problem + &process.describe_stderr()))
 }
 
-/// Returns the program of the model at `path`, with absolute paths.
-pub(super) fn build_model(
-    path: &Path,
-    settings: &Settings,
-) -> Result<Program, Box<dyn std::error::Error + Send + Sync>> {
+fn start_error(reason: impl std::fmt::Display) -> LaunchError {
+    LaunchError::StartFailed(reason.to_string())
+}
+
+/// Returns the program at `path`, with absolute paths, or the reason why there is none.
+pub(super) fn build(path: &Path, settings: &Settings) -> Result<Program, String> {
     let given = Program {
         bin: std::path::absolute(path).unwrap_or_else(|_| path.to_owned()),
         ..Program::default()
@@ -85,7 +102,7 @@ pub(super) fn build_model(
             .join()
     });
     match outcome {
-        Ok(result) => result,
+        Ok(result) => result.map_err(|error| error.to_string()),
         Err(panic) => std::panic::resume_unwind(panic),
     }
 }
@@ -110,17 +127,18 @@ fn prepare_in_new_runtime(
     Ok(program)
 }
 
-/// A running model. It is killed with its descendants when it is dropped.
-struct ModelProcess {
+/// A running program. It is killed with its descendants when it is dropped.
+struct CheckProcess {
     child: Child,
-    stdin: ChildStdin,
+    /// `None` once a script has all of its input.
+    stdin: Option<ChildStdin>,
     stdout: ChildStdout,
     /// `None` after the end of the stream.
     stderr: Option<ChildStderr>,
     /// The output that follows the last complete response.
     output: Vec<u8>,
     /// The requests that have not been written yet.
-    input: Vec<u8>,
+    input: VecDeque<u8>,
     /// The number of announced requests whose response has not been returned.
     pending: usize,
     stderr_tail: VecDeque<u8>,
@@ -129,7 +147,7 @@ struct ModelProcess {
     timeout: Duration,
 }
 
-impl ModelProcess {
+impl CheckProcess {
     fn spawn(program: &Program, timeout: Duration) -> io::Result<Self> {
         let argv = program_argv(program);
         let mut child = Command::new(&argv[0])
@@ -143,19 +161,20 @@ impl ModelProcess {
         let stdin = child.stdin.take().ok_or(ErrorKind::BrokenPipe)?;
         let stdout = child.stdout.take().ok_or(ErrorKind::BrokenPipe)?;
 
-        let process = Self {
+        let mut process = Self {
             stderr: child.stderr.take(),
             child,
-            stdin,
+            stdin: None,
             stdout,
             output: Vec::new(),
-            input: Vec::new(),
+            input: VecDeque::new(),
             pending: 0,
             stderr_tail: VecDeque::new(),
             quoted_line_count: MAX_STDERR_LINES,
             timeout,
         };
-        fcntl(&process.stdin, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
+        fcntl(&stdin, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
+        process.stdin = Some(stdin);
         Ok(process)
     }
 
@@ -189,31 +208,69 @@ impl ModelProcess {
         }
     }
 
-    /// Writes as much of the input as the pipe accepts without blocking.
-    fn write_available(&mut self) {
-        if self.input.is_empty() {
-            return;
+    /// Writes the input, reads all of the output, and waits for the exit.
+    ///
+    /// # Errors
+    ///
+    /// Fails with `TimedOut`, or `FileTooLarge` for an output that is too long.
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "a hung script is detected in real time"
+    )]
+    fn run_to_end(&mut self) -> io::Result<ExitStatus> {
+        let deadline = Instant::now() + self.timeout;
+        let remaining_time = || {
+            let time = deadline.checked_duration_since(Instant::now());
+            time.ok_or(ErrorKind::TimedOut)
+        };
+
+        loop {
+            self.write_available();
+            if self.input.is_empty() {
+                self.stdin = None;
+            }
+            match self.read_available(remaining_time()?) {
+                Err(error) if error.kind() == ErrorKind::UnexpectedEof => break,
+                result => result?,
+            }
+            if self.output.len() > MAX_LINE_BYTES {
+                return Err(ErrorKind::FileTooLarge.into());
+            }
         }
 
-        match self.stdin.write(&self.input) {
+        loop {
+            if let Some(status) = self.child.try_wait()? {
+                return Ok(status);
+            }
+            std::thread::sleep(remaining_time()?.min(EXIT_POLL_INTERVAL));
+        }
+    }
+
+    /// Writes as much of the input as the pipe accepts without blocking.
+    fn write_available(&mut self) {
+        let Some(stdin) = self.stdin.as_mut().filter(|_| !self.input.is_empty()) else {
+            return;
+        };
+
+        match stdin.write(self.input.as_slices().0) {
             Ok(count) => {
                 self.input.drain(..count);
             }
             Err(error) if error.kind() == ErrorKind::WouldBlock => {}
-            // The model has exited. Its output shows why.
+            // The program has exited. Its output shows why.
             Err(_) => self.input.clear(),
         }
     }
 
-    /// Waits until the model has output or accepts more of the input. Reads the output.
+    /// Waits until the program has output or accepts more of the input. Reads the output.
     fn read_available(&mut self, timeout: Duration) -> io::Result<()> {
         let mut fds = Vec::with_capacity(3);
         fds.push(PollFd::new(self.stdout.as_fd(), PollFlags::POLLIN));
         if let Some(stderr) = &self.stderr {
             fds.push(PollFd::new(stderr.as_fd(), PollFlags::POLLIN));
         }
-        if !self.input.is_empty() {
-            fds.push(PollFd::new(self.stdin.as_fd(), PollFlags::POLLOUT));
+        if let Some(stdin) = self.stdin.as_ref().filter(|_| !self.input.is_empty()) {
+            fds.push(PollFd::new(stdin.as_fd(), PollFlags::POLLOUT));
         }
 
         let timeout = PollTimeout::try_from(timeout).unwrap_or(PollTimeout::MAX);
@@ -261,7 +318,7 @@ impl ModelProcess {
     }
 }
 
-impl ModelChannel for ModelProcess {
+impl ModelChannel for CheckProcess {
     fn announce(&mut self, line: &str) {
         self.input.extend(line.bytes().chain(*b"\n"));
         self.pending += 1;
@@ -301,7 +358,7 @@ impl ModelChannel for ModelProcess {
     }
 }
 
-impl Drop for ModelProcess {
+impl Drop for CheckProcess {
     fn drop(&mut self) {
         // Errors mean that the processes are gone already.
         let _ = killpg(
@@ -309,5 +366,35 @@ impl Drop for ModelProcess {
             Signal::SIGKILL,
         );
         let _ = self.child.wait();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn run_shell(script: &str, timeout: Duration) -> Result<Vec<u8>, String> {
+        let program = Program::new("sh", &["-c".to_owned(), script.to_owned()]);
+        run_script(&program, vec![b'x'; 1 << 20], timeout).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn script_may_print_while_it_reads() {
+        let output = run_shell("cat", SCRIPT_TIMEOUT).expect("it ends");
+        assert_eq!(output.len(), 1 << 20);
+    }
+
+    #[test]
+    fn script_must_end_normally() {
+        let error = run_shell("echo {}; echo oops >&2; exit 3", SCRIPT_TIMEOUT).unwrap_err();
+        assert_eq!(
+            error,
+            "has failed (exit status: 3). Its stderr ends with `oops`."
+        );
+
+        for script in ["sleep 600", "exec >&-; sleep 600"] {
+            let error = run_shell(script, Duration::from_millis(20)).unwrap_err();
+            assert!(error.starts_with("did not finish within"), "{error}");
+        }
     }
 }

@@ -15,6 +15,7 @@ pub(super) struct Course {
 impl Course {
     pub(super) fn of(settings: &Settings) -> Self {
         let mut paths = settings.sources.read_files();
+        paths.extend(settings.sources.models().into_iter().map(PathBuf::from));
         // A replay loads no suite, but its plan names the course.
         paths.extend_from_slice(&settings.course_paths);
         paths.push(".".into());

@@ -18,6 +18,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 pub(crate) enum Fact {
     /// Its contents.
     Text,
+    /// Its contents, with the absolute paths of the programs of its checks.
+    ResolvedText,
     /// Its contents together with those of the files that it refers to.
     SelfContainedText,
     /// Its canonical path.
@@ -44,7 +46,7 @@ pub(crate) struct Sources(Arc<Mutex<Loaded>>);
 #[derive(Default, Serialize, Deserialize)]
 struct Loaded {
     files: BTreeMap<PathBuf, BTreeMap<Fact, String>>,
-    /// The absolute paths of the custom models that the files name.
+    /// The absolute paths of the custom models and scripts that the files name.
     models: BTreeSet<String>,
     /// The JSON of each fact that all seeds of a test command share.
     project: BTreeMap<ProjectFact, String>,
@@ -101,7 +103,7 @@ impl Sources {
         paths
     }
 
-    /// Records that a file names the custom model at an absolute path.
+    /// Records that a file names the custom model or script at an absolute path.
     pub(crate) fn add_model(&self, path: &str) {
         self.lock().models.insert(path.to_owned());
     }

@@ -82,7 +82,7 @@ impl CandidateRunner<'_> {
         } else {
             self.target.find_in(&verdict.checks)
         };
-        let mut outcome = found.map(|()| collector.finish(&verdict.checks, verdict.stats.rounds));
+        let mut outcome = found.map(|()| collector.finish(&verdict.checks, verdict.failed_round()));
         if let Ok(trace) = &mut outcome {
             let switches = probes.switches.iter();
             trace.switches = switches

@@ -83,7 +83,10 @@ fn work_of_one_round(run: &VerdictDocument) -> f64 {
 
 fn work_of(run: &VerdictDocument) -> f64 {
     let starts: u32 = run.nodes.iter().map(|node| node.starts.max(1)).sum();
-    let node_seconds = run.nodes.len() as f64 * run.stats.virtual_s.unwrap_or(0.0);
+    // A run whose clients pause skips most of its time.
+    let has_pauses = !run.options["max_idle"].is_null();
+    let busy_s = run.stats.virtual_s.filter(|_| !has_pauses);
+    let node_seconds = run.nodes.len() as f64 * busy_s.unwrap_or(0.0);
     f64::from(starts)
         + run.stats.messages.all as f64 / MESSAGES_PER_UNIT
         + node_seconds / NODE_SECONDS_PER_UNIT
@@ -120,7 +123,7 @@ fn search(
     }
 
     let target = Target::from_checks(&run.checks).expect("the run has failed");
-    let trace = collector.finish(&run.checks, run.stats.rounds);
+    let trace = collector.finish(&run.checks, run.failed_round());
     let mut shrinker = Shrinker::new(recorded.plan.clone(), trace).for_failure(&target);
     let mut trials = Trials {
         runner: CandidateRunner {

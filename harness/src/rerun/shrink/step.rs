@@ -255,6 +255,10 @@ fn min_node_count(plan: &Plan) -> usize {
     let Ok(scenario) = resolve_scenario(&plan.options) else {
         return ids.len();
     };
+    // A script may count on its nodes, and would then fail a correct program without them.
+    if scenario.workload.has_script() {
+        return ids.len();
+    }
     // The nodes that stay broken must remain a minority.
     let needs_majority = plan.options.liveness == Some(Liveness::Majority);
     let Some(text) = &scenario.text else {

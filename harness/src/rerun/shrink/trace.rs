@@ -36,7 +36,7 @@ pub struct RunTrace {
     pub switches: Vec<(u64, u64)>,
     /// The indices of the planned faults that never started.
     pub idle_faults: BTreeSet<usize>,
-    /// The number of drawn rounds that have started.
+    /// The number of drawn rounds up to the one that has failed.
     pub rounds: usize,
 }
 
@@ -157,7 +157,7 @@ impl<'a> TraceCollector<'a> {
         self.operations.insert(op.index, issued);
     }
 
-    /// Returns the trace of a run with these results, in which `rounds` drawn rounds have started.
+    /// Returns the trace of a run with these results, which has failed in the drawn round `rounds`.
     /// It has no thread switches.
     #[must_use]
     pub fn finish(mut self, checks: &[CheckResult], rounds: Option<usize>) -> RunTrace {

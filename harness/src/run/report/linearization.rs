@@ -90,7 +90,7 @@ pub(super) fn annotate_run(dir: &Path, trace: &mut Trace, settings: &Settings) -
 
     if let Some(spec) = workload.custom_model() {
         let history = read_history(dir)?;
-        let model = launcher.launch(&spec.path).ok()?;
+        let model = launcher.start_model(&spec.path).ok()?;
         let linearizer = Linearizer::Custom(Box::new(model));
         annotate(trace, &covered_ops(&history, &spec.functions), &linearizer);
     } else {

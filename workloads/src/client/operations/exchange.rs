@@ -78,7 +78,7 @@ impl Exchange {
     }
 
     /// Returns the message type of an `ok` response, or an empty string if there is none.
-    pub(super) fn reply_kind(&self) -> &str {
+    pub(crate) fn reply_kind(&self) -> &str {
         self.patterns(ResponseKind::Ok)
             .find_map(Pattern::message_type)
             .unwrap_or_default()

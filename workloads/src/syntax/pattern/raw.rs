@@ -72,8 +72,8 @@ pub(crate) fn validate_operands(
     if let Some(name) = pattern.first_unbound_operand(bound) {
         let error = format!(
             "`{name}` is compared before it is bound: bind it with a plain \"{{{name}}}\" in this \
-             same message or its request. To compare values across messages, write a custom model \
-             (see `splitbrain new python model`)"
+             same message or its request. To compare values across messages, give the rule a \
+             `script` (see `splitbrain new python exercise`)"
         );
         cursor.error(key, error);
     }

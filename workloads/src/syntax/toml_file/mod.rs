@@ -306,6 +306,9 @@ impl RunOptions {
     pub(crate) fn resolve(self, cursor: &mut TableCursor<'_, '_>, defaults: &Self) -> Self {
         let mut options = self.with_defaults(defaults, &|key| cursor.contains_key(key));
         options.workload_text.clone_from(&defaults.workload_text);
+        if cursor.contains_key("max_idle") && !cursor.contains_key("time_limit") {
+            options.make_room_for_idling();
+        }
 
         if let Err(OutOfRangeError {
             key,

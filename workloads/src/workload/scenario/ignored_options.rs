@@ -126,12 +126,12 @@ impl Scenario {
 
         match key {
             "availability" | "concurrency" | "max_latency_max" | "max_latency_median"
-            | "max_msgs_per_op" | "rate" | "rounds" | "timeout"
+            | "max_idle" | "max_msgs_per_op" | "rate" | "rounds" | "timeout"
                 if !has_workload =>
             {
                 Some("the scenario has no workload")
             }
-            "rate" | "key_count" | "rounds" if self.is_scripted() => {
+            "rate" | "key_count" | "max_idle" | "rounds" if self.is_scripted() => {
                 Some("the [[request]] tables decide what is sent")
             }
             "rounds" if !self.faults.is_empty() => {
@@ -214,6 +214,9 @@ impl Scenario {
             "nemesis_packets" if options.nemesis.is_empty() => "`nemesis` is not set",
             "nemesis_packets" if self.transport.is_some() || !self.has_phase(TaskPhase::Test) => {
                 "the clients are not your own tests"
+            }
+            "max_idle" if options.max_idle >= Some(options.time_limit) => {
+                "`time_limit` includes the pauses, and is not longer than one"
             }
             "max_stall" if options.explore.is_none() && !has_late_work => "`explore` is not set",
             "service_failure" if !options.services => "the services are turned off",

@@ -209,7 +209,7 @@ impl Scenario {
         self.workload.checks.iter().any(|check| {
             matches!(
                 check.kind,
-                CheckKind::Rule(_) | CheckKind::ConfiguredMonitor(_)
+                CheckKind::Rule(_) | CheckKind::Script(_) | CheckKind::ConfiguredMonitor(_)
             )
         })
     }

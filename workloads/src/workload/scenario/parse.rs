@@ -287,7 +287,10 @@ fn validate_without_workload(file: &mut TomlFile<'_>, raw: &ScenarioFile) {
 
     if raw.process.is_empty() {
         cursor.error_if_first("nothing to run: add a [[process]] or a `workload`");
-    } else if raw.check.is_empty() && !raw.process.iter().any(Process::is_judge) {
+    } else if raw.check.is_empty()
+        && raw.rule.is_empty()
+        && !raw.process.iter().any(Process::is_judge)
+    {
         cursor.error_if_first(
             "nothing to check: add a [[check]], a `workload`, or a process with phase = \"test\"",
         );

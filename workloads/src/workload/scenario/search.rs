@@ -51,7 +51,8 @@ impl Scenario {
             number.is_some_and(|number| number.parse::<usize>().is_ok())
         };
         let mut words = self.workload.text.split(|c: char| !c.is_alphanumeric());
-        self.has_only_workload() && self.workload.base.is_none() && !words.any(is_node_id)
+        let is_known = self.workload.base.is_none() && self.workload.programs().next().is_none();
+        self.has_only_workload() && is_known && !words.any(is_node_id)
     }
 
     /// Returns whether the scenario adds no process, client or check to its workload.
@@ -86,7 +87,9 @@ impl Scenario {
 
     /// Returns a suitable length for the longest round of a search, in seconds.
     pub(crate) fn longest_round_s(&self, options: &RunOptions) -> f64 {
-        if self.workload.requires_convergence() {
+        if options.max_idle.is_some() {
+            options.time_limit / 2.0
+        } else if self.workload.requires_convergence() {
             LONGEST_ENDING_S
         } else if self.has_large_batches(options) {
             LONGEST_BATCH_S

@@ -264,7 +264,7 @@ fn check_custom(
         }
         Err(error) => {
             let mut report = Report::default();
-            report.unknown_reason = Some(error.to_string());
+            report.unknown_reason = Some(error.describe_for_model(&path.to_string_lossy()));
             CheckOutcome {
                 model_name,
                 report,

@@ -1,19 +1,21 @@
-//! `splitbrain new`: generates a starter node, model or server scenario.
+//! `splitbrain new`: generates a starter node, exercise, model or server scenario.
+
+mod task;
 
 use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 use nodes::starters::{self, WorkloadDocs};
 use results::Exit;
-use workloads::Workload;
-use workloads::loader::find_model_path;
-use workloads::loader::is_toml_name;
+use results::quote::shell_quote;
+use workloads::loader::find_programs;
 use workloads::options::unknown_name_message;
 use workloads::scenario::built_in;
 
+use crate::cli::FatalError;
 use crate::cli::output::{Output, cannot_create};
-use crate::cli::{FatalError, workload};
 use crate::program::Settings;
+use task::Task;
 
 /// The suite whose starter is a replica and a client.
 const QUORUM_SUITE: &str = "quorum-kv";
@@ -33,13 +35,27 @@ pub(crate) fn run(
     if workload == QUORUM_SUITE {
         return write_quorum(language, dir.unwrap_or(Path::new(workload)), output);
     }
-    if let Some(files) = server_files(workload) {
-        return write_server(language, &files, dir.unwrap_or(Path::new(workload)), output);
-    }
 
-    let workload = workload::from_argument(workload, settings)?;
-    let dir = dir.unwrap_or(Path::new(&workload.name));
-    write_node(language, &workload, dir, output)
+    let set_dir = dir.unwrap_or(Path::new(workload));
+    if workload == "exercise" {
+        let suite = write_set(language, &starters::EXERCISE, set_dir, output)?;
+        let solution = shell_quote(&set_dir.join("solution.py").to_string_lossy());
+        output.info(&format!(
+            "\nNext step:\n  splitbrain check-suite {suite} --bin {solution}"
+        ));
+    } else if let Some(files) = server_files(workload) {
+        let scenario = write_set(language, &files, set_dir, output)?;
+        output.info(&format!("\nNext step:\n  splitbrain test {scenario}"));
+    } else {
+        let task = Task::load(workload, output, settings)?;
+        write_node(
+            language,
+            &task,
+            dir.unwrap_or(Path::new(&task.name)),
+            output,
+        )?;
+    }
+    Ok(Exit::Valid)
 }
 
 /// Returns the language with this name or alias, or an error that suggests similar ones.
@@ -58,56 +74,53 @@ fn find_language(name: &str) -> Result<&'static starters::Language, FatalError> 
     Err(FatalError::usage(message))
 }
 
-/// Writes the starter node for a workload.
+/// Writes the starter node for a workload or a suite.
 fn write_node(
     language: &starters::Language,
-    workload: &Workload,
+    task: &Task,
     dir: &Path,
     output: &Output,
-) -> Result<Exit, FatalError> {
-    if workload.is_http() {
-        return Err(FatalError::usage(format!(
-            "{0} uses HTTP, but the starters use stdin and stdout. Run `splitbrain explain {0}` to \
-             see the requests that your server must handle.",
-            workload.name
-        )));
-    }
-
-    // If the workload is a TOML file, copy it into the new directory next to the starter node.
-    let name_or_path = workload.options.workload.as_str();
-    let file_name = if is_toml_name(name_or_path) {
-        Path::new(name_or_path).file_name()
-    } else {
-        None
-    };
-    let workload_arg = match file_name {
-        Some(name) => format!("./{}", name.display()),
-        None => name_or_path.to_owned(),
+) -> Result<(), FatalError> {
+    let starter = match language.for_http() {
+        _ if !task.is_http => *language,
+        Some(starter) => starter,
+        None => {
+            return Err(FatalError::usage(format!(
+                "{} uses HTTP, for which there is no starter in {}. Choose python, go, java or \
+                 javascript.",
+                task.name, language.name
+            )));
+        }
     };
 
+    let argument = shell_quote(&task.argument_in(dir)?);
     let docs = WorkloadDocs {
-        messages: &workload::format_messages(workload, output),
-        description: &workload::format_spec(workload, output),
+        name: &task.name,
+        suite: &argument,
+        is_workload: task.workload.is_some(),
+        messages: &task.messages,
+        description: &task.description,
     };
-    let mut files = write_starter(language, &workload_arg, docs, dir)?;
-    if let Some(name) = file_name {
-        files.extend(copy_workload(Path::new(name_or_path), &dir.join(name))?);
+    let mut files = write_starter(&starter, docs, dir)?;
+    if let Some(file) = task.workload_file() {
+        files.extend(copy_workload(file, dir)?);
     }
 
     announce(&files, dir, output)?;
-    if let Some(build) = language.build {
+    if let Some(build) = starter.build {
         output.info(&format!("  {build}"));
     }
 
-    let mut command = format!("splitbrain test -w {workload_arg} --bin {}", language.bin);
-    // Suggest a shorter run if the workload's default (60 s in Maelstrom) is too long for a first
-    // test.
-    if workload.options.time_limit >= 60.0 {
-        command += " --time-limit 5 --rate 100";
-    }
-
-    output.info(&format!("  {command}"));
-    Ok(Exit::Valid)
+    let target = format!("{argument} --bin {}", starter.bin);
+    output.info(&match &task.workload {
+        None => format!("  splitbrain grade {target}"),
+        // Maelstrom's default of 60 s is too long for a first test.
+        Some(workload) if workload.is_from_maelstrom() && workload.options.time_limit >= 60.0 => {
+            format!("  splitbrain test -w {target} --time-limit 5 --rate 100")
+        }
+        Some(_) => format!("  splitbrain test -w {target}"),
+    });
+    Ok(())
 }
 
 /// Writes the replica and the client of the quorum exercise.
@@ -126,10 +139,13 @@ fn write_quorum(
     let suite = workloads::suite::built_in(QUORUM_SUITE).expect("the suite is built in");
     let suite = suite.parse().expect("built-in suites are valid");
     let docs = WorkloadDocs {
+        name: QUORUM_SUITE,
+        suite: QUORUM_SUITE,
+        is_workload: false,
         messages: "",
         description: &suite.notes.unwrap_or_default(),
     };
-    let files = write_starter(starter, QUORUM_SUITE, docs, dir)?;
+    let files = write_starter(starter, docs, dir)?;
 
     announce(&files, dir, output)?;
     output.info(&format!(
@@ -142,11 +158,10 @@ fn write_quorum(
 /// Writes the files of a starter, and returns their paths.
 fn write_starter(
     starter: &starters::Language,
-    workload: &str,
     docs: WorkloadDocs<'_>,
     dir: &Path,
 ) -> Result<Vec<PathBuf>, FatalError> {
-    starters::write(starter, workload, docs, dir).map_err(|error| {
+    starters::write(starter, docs, dir).map_err(|error| {
         if error.kind() != std::io::ErrorKind::AlreadyExists {
             return cannot_create(dir, &error);
         }
@@ -168,21 +183,23 @@ fn announce(files: &[PathBuf], dir: &Path, output: &Output) -> Result<(), FatalE
     Ok(())
 }
 
-/// Copies a workload file to `copy`, and its custom model if that is a file in the same directory.
-/// Returns the new files.
-fn copy_workload(original: &Path, copy: &Path) -> std::io::Result<Vec<PathBuf>> {
-    let mut copies = vec![(original.to_owned(), copy.to_owned())];
-    let text = crate::os::read_text(original)?;
-    if let Some((model_path, _)) = find_model_path(&text) {
-        let name = model_path.trim_start_matches("./");
-        if !name.contains('/') {
-            copies.push((original.with_file_name(name), copy.with_file_name(name)));
-        }
+/// Copies a workload file into `dir`, with the programs of its checks that are files in or below
+/// its directory. Returns the new files.
+fn copy_workload(original: &Path, dir: &Path) -> std::io::Result<Vec<PathBuf>> {
+    let mut names = Vec::from_iter(original.file_name().map(PathBuf::from));
+    for program in find_programs(&crate::os::read_text(original)?) {
+        names.push(program.path.trim_start_matches("./").into());
     }
 
     let mut new_files = Vec::new();
-    for (from, to) in copies {
-        if from.is_file() && !to.exists() {
+    for name in names {
+        let from = original.with_file_name(&name);
+        let to = dir.join(&name);
+        let is_below = name
+            .components()
+            .all(|part| matches!(part, Component::Normal(_)));
+        if is_below && from.is_file() && !to.exists() {
+            std::fs::create_dir_all(to.with_file_name(""))?;
             std::fs::copy(from, &to)?;
             new_files.push(to);
         }
@@ -207,16 +224,17 @@ fn server_files(name: &str) -> Option<Vec<(&'static str, &'static str)>> {
     Some(files)
 }
 
-/// Writes a server scenario and its adapter. Writes nothing if one of the files exists.
-fn write_server(
+/// Writes a set of files whose programs are in Python, unless one of them exists. Returns the path
+/// of the first, quoted for a shell.
+fn write_set(
     language: &starters::Language,
     files: &[(&str, &str)],
     dir: &Path,
     output: &Output,
-) -> Result<Exit, FatalError> {
+) -> Result<String, FatalError> {
     if language.name != "python" {
-        let message = "the starters for servers are in Python: use `splitbrain new python \
-                       server`. You can port the adapter to any language";
+        let message = "the starters for servers and exercises are in Python: use `splitbrain new \
+                       python`. You can port their programs to any language";
         return Err(FatalError::usage(message));
     }
 
@@ -236,11 +254,7 @@ fn write_server(
         output.print(&format!("{}\n", path.display()))?;
     }
 
-    output.info(&format!(
-        "\nNext step:\n  splitbrain test {}",
-        paths[0].display()
-    ));
-    Ok(Exit::Valid)
+    Ok(shell_quote(&paths[0].to_string_lossy()))
 }
 
 /// Writes the starter for a custom model.
