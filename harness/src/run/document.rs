@@ -2,8 +2,8 @@
 
 use checker::Verdict;
 use checker::report::{Anomaly, AnomalyKind, CheckResult};
-use engine::EngineOutcome;
 use engine::plan::Plan;
+use engine::{EngineOutcome, Milestones};
 use results::document::{
     Circumstances, DeterminismLevel, NodeExit, NodeReport, NodeStacks, Stats, SwitchEvidence,
     ThreadSwitch, TimeMode, UncaughtError,
@@ -62,13 +62,8 @@ pub(super) fn write_verdict(
     let is_complete = base.is_complete() && base.circumstances.error.is_none();
     let replayable = run.reproducibility.determinism == DeterminismLevel::Exact && is_complete;
     let has_network = plan.layout.has_network && run.reproducibility.mode == TimeMode::Real;
-    // A failed start ends every run.
     let milestones = &run.outcome.milestones;
-    let suffix = if plan.rounds.is_empty() {
-        early_stop_suffix(plan, milestones.main_phase_ns.and(milestones.violation_ns))
-    } else {
-        round_suffix(plan, milestones.rounds.len(), base.verdict)
-    };
+    let suffix = stop_suffix(plan, milestones, base.verdict);
     let mut document = VerdictDocument {
         summary: format!("{}{suffix}", base.summary),
         workload: workload_name(plan, scenario),
@@ -311,6 +306,16 @@ fn round_suffix(plan: &Plan, started: usize, verdict: Verdict) -> String {
         format!(" (stopped in round {started} of {planned})")
     } else {
         String::new()
+    }
+}
+
+/// Returns the words that end the summary of a run that has stopped early.
+fn stop_suffix(plan: &Plan, milestones: &Milestones, verdict: Verdict) -> String {
+    if plan.rounds.is_empty() {
+        // A failed start ends every run.
+        early_stop_suffix(plan, milestones.main_phase_ns.and(milestones.violation_ns))
+    } else {
+        round_suffix(plan, milestones.rounds.len(), verdict)
     }
 }
 

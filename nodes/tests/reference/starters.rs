@@ -12,6 +12,9 @@ const MESSAGES: &str = r#"Answers with what was sent.
   request: {"type":"echo","echo":"hi"}
   reply:   {"type":"echo_ok","echo":"hi"}"#;
 const DOCS: WorkloadDocs<'_> = WorkloadDocs {
+    name: "echo",
+    suite: "echo",
+    is_workload: true,
     messages: MESSAGES,
     description: MESSAGES,
 };
@@ -48,7 +51,7 @@ impl Drop for TempDir {
 fn write_starter(name: &str) -> TempDir {
     let temp_dir = TempDir::new(name);
     let language = find_language(name).expect("a known language");
-    let files = write(language, "echo", DOCS, &temp_dir.0).expect("failed to write the starter");
+    let files = write(language, DOCS, &temp_dir.0).expect("failed to write the starter");
     assert!(files.iter().all(|file| file.is_file()));
     temp_dir
 }
@@ -150,7 +153,7 @@ fn build(dir: &TempDir, program: &str, args: &[&str]) {
 fn does_not_overwrite_existing_files() {
     let dir = write_starter("rust");
     let go = find_language("go").expect("a known language");
-    let error = write(go, "echo", DOCS, &dir.0).expect_err("README.md");
+    let error = write(go, DOCS, &dir.0).expect_err("README.md");
     assert_eq!(error.kind(), io::ErrorKind::AlreadyExists);
     assert!(!dir.0.join("main.go").exists(), "nothing was written");
 }

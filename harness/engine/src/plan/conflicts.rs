@@ -211,7 +211,7 @@ mod tests {
                 let plan = generate(seed, node_count, time_limit);
                 assert_eq!(plan.validate(), Ok(()));
 
-                let mut crashes = plan.faults.clone();
+                let mut crashes = plan.faults;
                 crashes.retain(|fault| matches!(fault.fault, Fault::Kill | Fault::Power));
                 assert!(crashes.iter().any(|fault| fault.duration_ms() <= 2));
             }

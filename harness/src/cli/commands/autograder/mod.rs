@@ -96,7 +96,7 @@ pub(super) fn run(
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, FatalError> {
-    fs::read(path).map_err(|error| FatalError::unreadable(&path.to_string_lossy(), &error))
+    fs::read(path).map_err(|error| FatalError::unreadable(path.display(), &error))
 }
 
 /// Fails if one of the teacher's programs needs a runtime that the autograder does not install.
