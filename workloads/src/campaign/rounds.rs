@@ -9,8 +9,8 @@ use crate::workload::scenario::{Cluster, Scenario};
 
 /// The rounds of a run. Starting the nodes costs about as much as five of them.
 const ROUNDS: u32 = 30;
-/// The batches of a run of servers, whose restarts are expensive.
-const SERVER_BATCHES: u32 = 6;
+/// The batches of a run that should cost no more than one with a steady load.
+const FEW_BATCHES: u32 = 6;
 
 /// The range of the longest round, as a multiple of the usual one.
 const LENGTH_FACTORS: (f64, f64) = (0.25, 1.5);
@@ -50,11 +50,13 @@ impl MatrixCell {
         };
         let shaped = RunOptions {
             nemesis: nemesis.clone(),
-            rounds: Some(if has_server_batches(scenario) {
-                SERVER_BATCHES
-            } else {
-                ROUNDS
-            }),
+            rounds: Some(
+                if has_server_batches(scenario) || prefers_steady_load(scenario) {
+                    FEW_BATCHES
+                } else {
+                    ROUNDS
+                },
+            ),
             time_limit: time_limit * self.timing.time_scale(),
             nemesis_target,
             nemesis_delay: None,
@@ -109,6 +111,15 @@ fn has_server_batches(scenario: &Scenario) -> bool {
     scenario.has_network() && !has_replicas
 }
 
+/// Returns whether runs without rounds find the most. They draw their load too, and aim their
+/// faults at leaders and messages.
+fn prefers_steady_load(scenario: &Scenario) -> bool {
+    let workload = &scenario.workload;
+    swarm::accepts_any_load(scenario)
+        && !workload.requires_convergence()
+        && !workload.is_transactional()
+}
+
 /// Returns the probability that a run with these options gets rounds.
 fn share_of_rounds(scenario: &Scenario, drawn: &RunOptions) -> f64 {
     let workload = &scenario.workload;
@@ -122,9 +133,8 @@ fn share_of_rounds(scenario: &Scenario, drawn: &RunOptions) -> f64 {
         0.5
     } else if workload.requires_convergence() {
         1.0
-    } else if swarm::accepts_any_load(scenario) {
-        // Its other runs draw their load too, and aim their faults at leaders and messages.
-        0.2
+    } else if prefers_steady_load(scenario) {
+        0.1
     } else if scenario.has_large_batches(drawn) {
         0.8
     } else {
