@@ -9,7 +9,8 @@ use checker::report::{AnomalyCategory, AnomalyKind};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::records::{Cell, RunRecord};
+use super::records::Cell;
+use super::run_record::RunRecord;
 use super::triggers::Trigger;
 use crate::document::{FindingKey, as_pairs};
 

@@ -10,7 +10,8 @@ use serde::{Deserialize, Serialize};
 use super::anomalies::CellFailure;
 use super::coverage::UntriedFaults;
 use super::fault_table::FaultRow;
-use super::records::{Cell, Manifest, Records, RunRecord, Shard};
+use super::records::{Cell, Manifest, Records, Shard};
+use super::run_record::RunRecord;
 
 /// The results of one program with one set of options.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]

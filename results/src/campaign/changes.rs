@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::anomalies::{Category, CellFailure};
 use super::document::CampaignDocument;
-use super::records::{Cell, Origin, Records, RunRecord};
+use super::records::{Cell, Origin, Records};
+use super::run_record::RunRecord;
 use crate::document::FindingKey;
 
 /// The differences from the previous campaign of the same name, as stored in `changes.json`.

@@ -8,7 +8,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use workloads::campaign::Injection;
 
-use super::records::{Cell, RunRecord};
+use super::records::Cell;
+use super::run_record::RunRecord;
 
 /// Counts of what one run or a whole campaign has exercised.
 #[derive(

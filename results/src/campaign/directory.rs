@@ -10,7 +10,8 @@ use serde::{Deserialize, Serialize};
 use super::changes::Changes;
 use super::document::{CampaignDocument, StoredVerdicts};
 use super::migrate;
-use super::records::{Manifest, Records, RunRecord};
+use super::records::{Manifest, Records};
+use super::run_record::RunRecord;
 use crate::document::VerdictDocument;
 use crate::run_dir::names::{CAMPAIGN_FILE, CHANGES_FILE, MANIFEST_FILE, RECORDS_FILE};
 use crate::run_dir::{

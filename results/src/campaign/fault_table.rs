@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use workloads::campaign::{Injection, Pattern};
 
 use super::anomalies::{Category, CellFailure};
-use super::records::RunRecord;
+use super::run_record::RunRecord;
 
 /// The role in the rows of harsh, aimed and combined runs.
 const ANY_ROLE: &str = "any";

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::coverage::Coverage;
-use super::records::{Manifest, Records, RunRecord};
+use super::records::{Manifest, Records};
+use super::run_record::RunRecord;
 use crate::document::FindingKey;
 
 /// Stands for the kinds of fault that a cell asked for, which only its runs have recorded.

@@ -15,6 +15,7 @@ mod document;
 mod fault_table;
 mod migrate;
 mod records;
+mod run_record;
 #[cfg(test)]
 pub(crate) mod tests;
 mod triggers;
@@ -26,7 +27,8 @@ pub use coverage::{Coverage, UntriedFaults};
 pub use directory::{CampaignDir, RUNS_DIR};
 pub use document::{CampaignDocument, ControlResult};
 pub use fault_table::{FaultRow, InjectionOutcome, InjectionResult};
-pub use records::{Cell, Manifest, Origin, ParseShardError, Records, RunRecord, Shard, TimeBudget};
+pub use records::{Cell, Manifest, Origin, ParseShardError, Records, Shard, TimeBudget};
+pub use run_record::RunRecord;
 pub use triggers::{Diagnosis, KnownFailures, Trigger};
 
 pub use crate::run_dir::names::{CAMPAIGN_FILE, MANIFEST_FILE, RECORDS_FILE};

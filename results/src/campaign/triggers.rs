@@ -11,7 +11,7 @@ use checker::formatting::{format_list, pluralize};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::records::RunRecord;
+use super::run_record::RunRecord;
 use crate::document::{FindingKey, as_pairs};
 
 /// The number of runs after which a symptom is known, whatever their faults.
