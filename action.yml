@@ -3,7 +3,7 @@ name: Splitbrain
 description: Test a distributed system under faults, with annotations, a job summary and HTML reports
 inputs:
   command:
-    description: The command to run (test, grade or campaign)
+    description: The command to run (test, grade, campaign or replay)
     default: grade
   args:
     description: Arguments for the command, separated by whitespace, such as "counter --bin ./node.py"

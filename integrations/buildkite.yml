@@ -1,6 +1,11 @@
 # Runs a campaign in four shards on Buildkite agents that have Splitbrain installed.
+# PREVIOUS is a directory that all agents share. Each campaign continues the one that is kept there.
+env:
+  PREVIOUS: /var/lib/splitbrain/previous
 steps:
-  - command: splitbrain campaign campaign.toml --shard auto --out "shards/$$BUILDKITE_PARALLEL_JOB"
+  - command:
+      - mkdir -p "$$PREVIOUS"
+      - splitbrain campaign campaign.toml --shard auto --compare "$$PREVIOUS" --out "shards/$$BUILDKITE_PARALLEL_JOB"
     parallelism: 4
     artifact_paths: "shards/**/*"
     # The merge step reports the verdict and detects unfinished shards.
@@ -8,5 +13,7 @@ steps:
   - wait
   - command:
       - buildkite-agent artifact download "shards/*" .
-      - splitbrain campaign --merge shards/* --out merged
+      - splitbrain campaign --merge shards/* --out merged || status=$$?
+      - cp merged/manifest.json merged/results.jsonl "$$PREVIOUS"
+      - exit "$${status:-0}"
     artifact_paths: "merged/**/*"

@@ -11,10 +11,16 @@ jobs:
         shard: [1, 2, 3, 4]
     steps:
       - uses: actions/checkout@v5
+      - uses: actions/cache/restore@v5
+        with:
+          path: runs/previous
+          key: splitbrain-${{ github.run_id }}
+          restore-keys: splitbrain-
+      - run: mkdir -p runs/previous
       - uses: OWNER/splitbrain@RELEASE
         with:
           command: campaign
-          args: campaign.toml --seed ${{ github.run_id }} --shard ${{ matrix.shard }}/4 --out runs
+          args: campaign.toml --shard ${{ matrix.shard }}/4 --compare runs/previous --out runs/shard
           artifact: shard-${{ matrix.shard }}
   merge:
     needs: shard
@@ -25,4 +31,12 @@ jobs:
       - uses: OWNER/splitbrain@RELEASE
         with:
           command: campaign
-          args: --merge shard-*
+          args: --merge shard-*/shard --out runs/merged
+      # The next campaign continues this one.
+      - if: always()
+        run: mkdir -p runs/previous && cp runs/merged/manifest.json runs/merged/results.jsonl runs/previous/
+      - if: always() && hashFiles('runs/previous/manifest.json')
+        uses: actions/cache/save@v5
+        with:
+          path: runs/previous
+          key: splitbrain-${{ github.run_id }}-${{ github.run_attempt }}

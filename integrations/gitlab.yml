@@ -21,8 +21,10 @@
 .splitbrain-shards:
   extends: .splitbrain
   parallel: 4
+  cache: { key: splitbrain-$CI_COMMIT_REF_SLUG, paths: [runs/previous], policy: pull }
   script:
-    - splitbrain campaign "$CAMPAIGN" --shard auto --out "runs/shards/$CI_NODE_INDEX"
+    - mkdir -p runs/previous
+    - splitbrain campaign "$CAMPAIGN" --shard auto --compare runs/previous --out "runs/shards/$CI_NODE_INDEX"
   # The merge job reports the verdict.
   allow_failure:
     exit_codes: [1, 3]
@@ -31,5 +33,9 @@
   extends: .splitbrain
   stage: .post
   when: always
+  # The next campaign continues this one.
+  cache: { key: splitbrain-$CI_COMMIT_REF_SLUG, paths: [runs/previous], policy: push, when: always }
   script:
     - splitbrain campaign --merge runs/shards/* --out runs/merged --junit junit.xml
+  after_script:
+    - cp runs/merged/manifest.json runs/merged/results.jsonl runs/previous/

@@ -1,5 +1,7 @@
 # Runs a campaign as an indexed Job. Put the static binary, campaign.toml and the programs on the volume.
-# When the Job finishes, mount the volume and run: ./splitbrain campaign --merge shards/* --out merged
+# When the Job finishes, mount the volume and run these commands. The next Job continues this campaign.
+#   ./splitbrain campaign --merge shards/* --out merged
+#   cp merged/manifest.json merged/results.jsonl runs/previous/ && mv shards merged "$(mktemp -d runs/XXXXXX)"
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -24,7 +26,10 @@ spec:
           command:
             - sh
             - -c
-            - exec ./splitbrain campaign campaign.toml --shard auto --out "shards/$JOB_COMPLETION_INDEX"
+            - |
+              mkdir -p runs/previous
+              exec ./splitbrain campaign campaign.toml --shard auto --compare runs/previous \
+                --out "shards/$JOB_COMPLETION_INDEX"
           env:
             - { name: SPLITBRAIN_SHARDS, value: "8" }
           resources:

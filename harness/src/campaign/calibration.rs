@@ -172,6 +172,7 @@ fn to_task(request: &CampaignRequest<'_>, index: usize) -> CalibrationTask {
     let campaign = &request.plan.campaign;
     let cell = &campaign.cells[index];
     if cell.needs_profile() {
+        let may_fail = cell.guidance.accepted.iter().any(Vec::is_empty);
         return CalibrationTask::Baseline {
             task: Box::new(RunTask::new(
                 request,
@@ -180,6 +181,7 @@ fn to_task(request: &CampaignRequest<'_>, index: usize) -> CalibrationTask {
                 campaign.plan_baseline(index),
             )),
             must_pass: cell.control.is_none()
+                && !may_fail
                 && cell.program.max_failure_rate.is_none_or(|rate| rate == 0.0),
         };
     }

@@ -3,23 +3,25 @@
 use std::path::{Path, PathBuf};
 
 use results::Exit;
-use results::campaign::{CampaignDir, MANIFEST_FILE, Manifest, Records, Shard};
+use results::campaign::{CampaignDir, MANIFEST_FILE, Manifest, Memory, Records, Shard};
 use results::outcome::{CommandOutcome, ResultDocument};
 use results::run_dir::{DirLock, OwnFiles, ResultKind, link_tree, remove_run};
 use results::writing::{Inputs, keep_previous};
 use sandbox::lookup;
 use workloads::random::Seed;
 
+use super::continuation::recall;
 use crate::error::FatalError;
 use crate::program::fingerprint::installed::{InstalledFiles, describe_changes};
-use crate::run::store::{claim_dir, keep_from_pruning, result_dir, stored_results};
+use crate::run::store::{claim_dir, result_dir, stored_results};
 use crate::workers::Reporter;
 
 /// The directories that the user chose for a campaign.
 pub(crate) struct CampaignPaths {
     /// The directory of the results. The default is one in the store.
     pub(crate) out: Option<PathBuf>,
-    /// The earlier results to compare with. The default is the latest comparable campaign.
+    /// The earlier results to continue and compare with. The default is the latest comparable
+    /// campaign.
     pub(crate) compare: Option<PathBuf>,
 }
 
@@ -27,7 +29,7 @@ pub(crate) struct CampaignPaths {
 /// the output directory. Also returns the lock on that directory.
 pub(crate) fn merge(
     shards: &[PathBuf],
-    paths: CampaignPaths,
+    mut paths: CampaignPaths,
     reporter: &dyn Reporter,
 ) -> Result<(CommandOutcome, DirLock), FatalError> {
     let manifest = Manifest {
@@ -48,6 +50,7 @@ pub(crate) fn merge(
     }
 
     let path = result_dir(paths.out, &format!("campaign-{}", manifest.name), Seed(0))?;
+    paths.out = Some(path.clone());
     let dir = CampaignDir(&path);
     let lock = claim_dir(&path, ResultKind::Campaign)?;
     let existing = load_existing_records(dir, &manifest, reporter)?;
@@ -71,8 +74,8 @@ pub(crate) fn merge(
     let merged = merged
         .merge(existing)
         .ok_or_else(|| plan_mismatch_error(&path, "the shards"))?;
-    let previous = choose_previous(dir, &merged.manifest, paths.compare.as_deref())?;
-    let outcome = finish(dir, merged, previous.as_deref(), reporter)?;
+    let previous = recall(&merged.manifest, &paths)?;
+    let outcome = finish(dir, merged, previous.as_ref(), reporter)?;
     Ok((outcome, lock))
 }
 
@@ -141,8 +144,8 @@ pub(super) fn find_unfinished(manifest: &Manifest) -> Option<PathBuf> {
 fn plan_mismatch_error(dir: &Path, other: &str) -> FatalError {
     let error = format!(
         "{} has a different plan from {other}: the campaign file, a program or a file in its \
-         directory, an interpreter, a variable, the seed, a limit or the Splitbrain binary \
-         differs. No files were changed.",
+         directory, an interpreter, a variable, the seed, the previous campaign, a limit or the \
+         Splitbrain binary differs. No files were changed.",
         dir.display()
     );
     FatalError::new(Exit::BadData, error)
@@ -186,33 +189,11 @@ pub(super) fn load_existing_records(
     Ok(records)
 }
 
-/// Returns the directory of the campaign to compare with: `given`, or else the latest comparable
-/// one.
-///
-/// # Errors
-///
-/// Fails if `given` is not a campaign.
-pub(super) fn choose_previous(
-    dir: CampaignDir<'_>,
-    manifest: &Manifest,
-    given: Option<&Path>,
-) -> Result<Option<PathBuf>, FatalError> {
-    if let Some(given) = given {
-        CampaignDir(given).read_manifest()?;
-        return Ok(Some(given.to_owned()));
-    }
-    let previous = dir.find_previous(manifest, stored_results().collect());
-    if let Some(previous) = &previous {
-        keep_from_pruning(previous);
-    }
-    Ok(previous)
-}
-
-/// Saves the records, the verdict and the changes since the campaign in `previous`.
+/// Saves the records, the verdict and the changes since the `previous` campaign.
 pub(super) fn finish(
     dir: CampaignDir<'_>,
     records: Records,
-    previous: Option<&Path>,
+    previous: Option<&Memory>,
     reporter: &dyn Reporter,
 ) -> Result<CommandOutcome, FatalError> {
     let document = dir.write(&records)?;

@@ -2,30 +2,33 @@
 //!
 //! - `plan`: the cells of the campaign, and the hash that identifies them.
 //! - `calibration`: measures the programs before the first run.
+//! - `continuation`: takes over from the previous campaign.
+//! - `budget`: decides which runs fit into the time that is left.
 //! - `directory`: loads, merges and finalizes the results.
 //! - `tasks`: the work of one worker.
 //! - `shard`: detects the shard of a CI job.
 
+mod budget;
 mod calibration;
+mod continuation;
 mod directory;
 mod plan;
 mod shard;
 mod tasks;
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use checker::Verdict;
 use checker::formatting::pluralize;
 use results::campaign::{
-    CampaignDir, Cell, KnownFailures, Manifest, RUNS_DIR, Records, RunRecord, TimeBudget,
+    CampaignDir, KnownFailures, Manifest, RUNS_DIR, Records, RunRecord, TimeBudget,
 };
 use results::outcome::CommandOutcome;
 use results::run_dir::{DirLock, ResultKind};
 use results::writing::Inputs;
 use sandbox::lookup;
 use serde_json::json;
-use workloads::campaign::{CampaignScheduler, PlannedRun};
+use workloads::campaign::{CampaignScheduler, RunSize};
 
 use crate::error::FatalError;
 use crate::os::Deadline;
@@ -33,7 +36,8 @@ use crate::program::Program;
 use crate::program::fingerprint::installed::InstalledFiles;
 use crate::run::report::missing_pages;
 use crate::run::store::{claim_dir, result_dir};
-use crate::workers::{Batch, EventLog, Executor, ProgressLine, TaskResult, WorkerError};
+use crate::workers::{Batch, EventLog, Executor, ProgressLine, Reporter, TaskResult, WorkerError};
+use budget::{Admission, Budget};
 pub(crate) use calibration::CalibrationTask;
 pub(crate) use directory::{CampaignPaths, merge, refuse_damage};
 pub(crate) use plan::CampaignPlan;
@@ -56,7 +60,7 @@ pub(crate) struct CampaignRequest<'a> {
 /// directory of the results.
 pub(crate) fn run(
     mut request: CampaignRequest<'_>,
-    paths: CampaignPaths,
+    mut paths: CampaignPaths,
     executor: &mut Executor,
 ) -> Result<(CommandOutcome, DirLock), FatalError> {
     // A plan that has overlooked a file must not be saved, because no resume would match it.
@@ -69,6 +73,7 @@ pub(crate) fn run(
         .map(|minutes| Deadline::after(Duration::from_secs_f64(minutes * 60.0)));
     let out = paths.out.or_else(|| directory::find_unfinished(manifest));
     let path = result_dir(out, &format!("campaign-{}", manifest.name), campaign.seed)?;
+    paths.out = Some(path.clone());
     let dir = CampaignDir(&path);
     let lock = claim_dir(&path, ResultKind::Campaign)?;
 
@@ -78,24 +83,21 @@ pub(crate) fn run(
         start_ms: now_ms(),
         length_s: end.remaining().as_secs_f64().round() as u64,
     });
-    let previous = directory::choose_previous(dir, &records.manifest, paths.compare.as_deref())?;
-    dir.write(&records)?;
-
-    if !request.plan.clock.is_virtual() {
-        executor
-            .reporter
-            .info("The runs use real time, so a failure may not replay.");
+    let previous = continuation::recall(&records.manifest, &paths)?;
+    if records.runs.is_empty() {
+        request
+            .plan
+            .attach(previous.as_ref(), &mut records.manifest, &paths);
     }
+    request.plan.follow(&mut records.manifest);
+    dir.write(&records)?;
+    announce(&request.plan, &records.manifest, &*executor.reporter);
+
     let runs_dir = path.join(RUNS_DIR);
     let failed_baselines = calibration::calibrate(&mut request, &runs_dir, executor)?;
     record_calibration(&request, failed_baselines, &mut records)?;
     dir.write(&records)?;
-    let previous_records = previous
-        .as_ref()
-        .and_then(|dir| CampaignDir(dir).read().ok());
-    let retests =
-        previous_records.map_or_else(BTreeMap::new, |earlier| plan_retests(&request, &earlier));
-    let schedule = build_schedule(&request.plan, &retests, &records);
+    let schedule = build_schedule(&request.plan, &records);
 
     let mut progress = executor.reporter.progress("runs");
     progress.set_total(schedule.remaining(), end.map(Deadline::remaining));
@@ -107,9 +109,9 @@ pub(crate) fn run(
             .runs
             .values()
             .any(|run| run.is_baseline && run.verdict == Verdict::Invalid),
+        budget: end.map(|end| Budget::new(end, records.manifest.cells.len())),
         records: &mut records,
         schedule,
-        retests,
         progress,
         end,
         installed,
@@ -117,14 +119,30 @@ pub(crate) fn run(
         are_inputs_saved: true,
     };
     executor.run_batch(&runs_dir, &mut batch)?;
-    drop(batch);
+    batch.report_oversized_runs();
 
     records.manifest.budget = None;
     if executor.signal_exit().is_none() {
         records.manifest.ended.insert(request.manifest.shard);
     }
-    let outcome = directory::finish(dir, records, previous.as_deref(), &*executor.reporter)?;
+    let outcome = directory::finish(dir, records, previous.as_ref(), &*executor.reporter)?;
     Ok((outcome, lock))
+}
+
+/// Says why the runs may differ from those of the same command before.
+fn announce(plan: &CampaignPlan, manifest: &Manifest, reporter: &dyn Reporter) {
+    if let Some(memory) = &manifest.memory
+        && !plan.has_own_seed
+    {
+        reporter.info(&format!(
+            "Continuing the campaign of {}, from seed {}.",
+            memory.origin,
+            results::seed::display(&manifest.seed)
+        ));
+    }
+    if !plan.clock.is_virtual() {
+        reporter.info("The runs use real time, so a failure may not replay.");
+    }
 }
 
 #[expect(clippy::disallowed_methods, reason = "the dashboard shows real time")]
@@ -183,44 +201,14 @@ fn record_calibration(
 fn known_failures(records: &Records) -> Vec<KnownFailures> {
     let mut known = vec![KnownFailures::default(); records.manifest.cells.len()];
     for run in records.runs.values() {
-        known[run.cell].insert(run);
+        known[run.cell].insert(run, records);
     }
     known
 }
 
-/// The failing plans of the previous campaign, by cell and number. Each replaces the run with its
-/// number, from which it differs only if the seed or a measurement has changed.
-type Retests = BTreeMap<(usize, u32), PlannedRun>;
-
-/// Draws the failing runs of `previous` again, unless their options have changed.
-fn plan_retests(request: &CampaignRequest<'_>, previous: &Records) -> Retests {
-    let mut retests = Retests::new();
-    for record in previous.failing_examples() {
-        let earlier = &previous.manifest.cells[record.cell];
-        let is_same = |cell: &Cell| {
-            cell.control.is_none()
-                && cell.program == earlier.program
-                && cell.label() == earlier.label()
-        };
-        if let Some(cell) = request.manifest.cells.iter().position(is_same)
-            && let Some(basis) = &record.basis
-            && let Ok(basis) = serde_json::from_str(basis)
-        {
-            let run = request
-                .plan
-                .campaign
-                .plan_run_again(cell, record.number, &basis);
-            if run.plan_hash() == record.plan_hash {
-                retests.insert((cell, record.number), run);
-            }
-        }
-    }
-    retests
-}
-
 /// Schedules the runs of this shard that have no record yet, or that the machine has spoiled. The
-/// `retests` and their cells get priority.
-fn build_schedule(plan: &CampaignPlan, retests: &Retests, records: &Records) -> CampaignScheduler {
+/// retests and their cells get priority.
+fn build_schedule(plan: &CampaignPlan, records: &Records) -> CampaignScheduler {
     let manifest = &records.manifest;
     let is_due = |cell, number| {
         let record = records.runs.get(&(cell, number));
@@ -232,22 +220,21 @@ fn build_schedule(plan: &CampaignPlan, retests: &Retests, records: &Records) -> 
             && manifest.shard.contains(cell, number)
             && record.is_none_or(|run| run.machine_failed)
     };
-    let has_failed_before = |cell| retests.range((cell, 0)..(cell + 1, 0)).next().is_some();
-    let mut schedule = CampaignScheduler::new(&plan.campaign, is_due, has_failed_before);
-    for &(cell, number) in retests.keys() {
-        schedule.prioritize(cell, number);
-    }
-    schedule
+    CampaignScheduler::new(
+        &plan.campaign,
+        is_due,
+        &plan.retests.keys().copied().collect(),
+    )
 }
 
-/// The runs that are due. Each one that starts gets a record, unless a signal or an error leaves
-/// the whole campaign unfinished.
+/// The runs that are due. Each one that starts gets a record, unless it overruns the budget, or a
+/// signal or an error leaves the whole campaign unfinished.
 struct RunBatch<'a> {
     request: &'a CampaignRequest<'a>,
     dir: CampaignDir<'a>,
     records: &'a mut Records,
     schedule: CampaignScheduler,
-    retests: Retests,
+    budget: Option<Budget>,
     progress: Box<dyn ProgressLine>,
     /// The end of the time budget.
     end: Option<Deadline>,
@@ -265,6 +252,47 @@ struct StartedRun {
     planned: RunRecord,
     /// The real time since the start of the batch.
     started_at: Duration,
+    size: RunSize,
+}
+
+impl RunBatch<'_> {
+    /// Returns the next run that fits into the budget.
+    fn admit_next(&mut self) -> Option<(RunTask, RunSize)> {
+        let plan = &self.request.plan;
+        loop {
+            let is_over = self.end.is_some_and(Deadline::has_passed)
+                || (self.request.fail_fast && self.has_found_failure);
+            let (cell, number) = self.schedule.start_next(is_over)?;
+            let run = plan.plan_run(cell, number);
+            let size = RunSize::new(&run.options);
+
+            let admission = match &mut self.budget {
+                Some(budget) if plan.campaign.cells[cell].control.is_none() => {
+                    budget.admit(cell, size)
+                }
+                _ => Admission::Start(None),
+            };
+            match admission {
+                Admission::Start(cutoff) => {
+                    let mut task = RunTask::new(self.request, cell, number, run);
+                    task.cutoff = cutoff;
+                    return Some((task, size));
+                }
+                Admission::Omit => self.known_failures[cell].omit(number),
+                Admission::CloseCell => self.schedule.close(cell),
+            }
+            self.schedule.finish_run(cell, false, 0);
+        }
+    }
+
+    fn report_oversized_runs(self) {
+        if let Some(count @ 1..) = self.budget.map(|budget| budget.oversized_runs) {
+            let runs = pluralize(count, "run");
+            self.progress.println(&format!(
+                "Left out {runs} that would take longer than the whole budget."
+            ));
+        }
+    }
 }
 
 impl Batch for RunBatch<'_> {
@@ -272,22 +300,16 @@ impl Batch for RunBatch<'_> {
     type Tag = StartedRun;
 
     fn next_task(&mut self, _: bool) -> Result<Option<(StartedRun, RunTask)>, FatalError> {
-        let plan = &self.request.plan;
-        let elapsed = self.progress.elapsed();
-        let is_past_deadline = self.end.is_some_and(Deadline::has_passed)
-            || (self.request.fail_fast && self.has_found_failure);
-        let Some((cell, number)) = self.schedule.start_next(is_past_deadline) else {
+        let Some((mut task, size)) = self.admit_next() else {
             return Ok(None);
         };
-
-        let retest = self.retests.remove(&(cell, number));
-        let run = retest.unwrap_or_else(|| plan.campaign.plan_run(cell, number));
-        let mut task = RunTask::new(self.request, cell, number, run);
         task.end = self.end;
-        task.known_failures.clone_from(&self.known_failures[cell]);
+        task.known_failures
+            .clone_from(&self.known_failures[task.record.cell]);
         let tag = StartedRun {
             planned: task.record.clone(),
-            started_at: elapsed,
+            started_at: self.progress.elapsed(),
+            size,
         };
         Ok(Some((tag, task)))
     }
@@ -312,9 +334,12 @@ impl Batch for RunBatch<'_> {
         let StartedRun {
             planned,
             started_at,
+            size,
         } = tag;
         let cell = &self.request.manifest.cells[planned.cell];
-        let has_failed = matches!(&result, Ok(run) if run.verdict == Verdict::Invalid);
+        let accepted = self.request.manifest.accepted_in(cell);
+        let has_failed = matches!(&result, Ok(Some(run)) if run.has_new_failure(&accepted));
+        self.has_found_failure |= has_failed && cell.control.is_none();
         let elapsed = self.progress.elapsed().saturating_sub(started_at);
         self.schedule
             .finish_run(planned.cell, has_failed, elapsed.as_millis() as u64);
@@ -322,7 +347,8 @@ impl Batch for RunBatch<'_> {
         let seed = results::seed::display(&planned.seed);
         let name = format!("{}, {}, seed {seed}", cell.program, cell.label());
         let mut record = match result {
-            Ok(record) => record,
+            Ok(Some(record)) => record,
+            Ok(None) => return Ok(()),
             // The other runs would not start either.
             Err(WorkerError::Io(error)) => return Err(error.into()),
             Err(error) => {
@@ -333,6 +359,11 @@ impl Batch for RunBatch<'_> {
         };
 
         record.end_ms = Some(now_ms());
+        if let Some(budget) = &mut self.budget
+            && record.verdict == Verdict::Valid
+        {
+            budget.record(record.cell, size, record.wall_ms);
+        }
 
         if !self.are_inputs_saved {
             self.inputs.write(self.dir.0)?;
@@ -340,14 +371,15 @@ impl Batch for RunBatch<'_> {
         }
         self.dir.append(&record)?;
         (self.request.log)("run", json!({"cell": cell, "run": record}))?;
-        let verdict = if cell.control.is_some() {
-            Verdict::Valid
-        } else {
-            record.verdict
-        };
+        let verdict =
+            if cell.control.is_some() || (record.verdict == Verdict::Invalid && !has_failed) {
+                Verdict::Valid
+            } else {
+                record.verdict
+            };
         self.progress.on_job_finished(&name, verdict);
-        self.known_failures[record.cell].insert(&record);
-        self.records.insert(record);
+        self.records.insert(record.clone());
+        self.known_failures[record.cell].insert(&record, self.records);
         Ok(())
     }
 }

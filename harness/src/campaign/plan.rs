@@ -5,9 +5,10 @@ use std::path::{Path, PathBuf};
 
 use engine::plan::{Plan, PlanError};
 use results::campaign::{Cell, Manifest, Origin, Shard};
-use workloads::campaign::{Campaign, MatrixCell, PlannedRun};
+use workloads::campaign::{AcceptedFinding, Campaign, MatrixCell, PlannedRun};
 use workloads::resolve_scenario;
 
+use super::continuation::Retests;
 use crate::os::tool;
 use crate::prepare::scenario::add_scenario;
 use crate::prepare::{add_given_program, check_program};
@@ -26,6 +27,11 @@ pub(crate) struct CampaignPlan {
     /// The directory of the campaign file, against which relative paths are resolved.
     pub(crate) base_dir: PathBuf,
     pub(super) clock: ClockMode,
+    /// Whether the user has chosen the seed, so that no earlier campaign changes the runs.
+    pub(crate) has_own_seed: bool,
+    /// The findings that do not fail the campaign.
+    pub(crate) accepted: Vec<AcceptedFinding>,
+    pub(super) retests: Retests,
 }
 
 /// A cell of a campaign whose runs cannot be planned.
@@ -62,7 +68,19 @@ impl CampaignPlan {
             campaign,
             base_dir,
             clock,
+            has_own_seed: false,
+            accepted: Vec::new(),
+            retests: Retests::new(),
         }
+    }
+
+    /// Returns the path of the file that lists the accepted findings, if it exists.
+    pub(crate) fn accepted_file(&self) -> PathBuf {
+        let file = self
+            .base_dir
+            .join(AcceptedFinding::file_name(&self.campaign.name));
+        let cwd = std::env::current_dir().unwrap_or_default();
+        file.strip_prefix(cwd).unwrap_or(&file).to_owned()
     }
 
     /// Returns an error if the options of a cell cannot take effect together. Its runs might not
@@ -114,6 +132,11 @@ impl CampaignPlan {
             budget: None,
             cells: cells.collect(),
             injections: Vec::new(),
+            seed: self.campaign.seed,
+            accepted: self.accepted.clone(),
+            accepted_file: self.accepted_file().display().to_string(),
+            memory: None,
+            retests: BTreeSet::new(),
             shard,
             ended: BTreeSet::new(),
             origin: current_origin(&self.base_dir),
@@ -132,7 +155,8 @@ impl CampaignPlan {
         let mut fingerprint = Fingerprint::portable(settings);
         fingerprint.add_value(&(
             &campaign.name,
-            campaign.seed,
+            self.has_own_seed.then_some(campaign.seed),
+            &self.accepted,
             campaign.time_limit_minutes.is_some(),
             campaign.shrink_failures,
             self.clock.is_virtual(),
@@ -164,6 +188,14 @@ impl CampaignPlan {
         fingerprint
     }
 
+    /// Returns the run with this number, which may be a retest.
+    pub(super) fn plan_run(&self, cell: usize, number: u32) -> PlannedRun {
+        match self.retests.get(&(cell, number)) {
+            Some(retest) => retest.run.clone(),
+            None => self.campaign.plan_run(cell, number),
+        }
+    }
+
     /// Returns the runs of the manifest's shard, each with its cell. For a campaign with a time
     /// limit, returns only the first few of each cell.
     pub(crate) fn list_runs<'a>(&self, manifest: &'a Manifest) -> Vec<(&'a Cell, PlannedRun)> {
@@ -175,11 +207,15 @@ impl CampaignPlan {
 
         let mut runs = Vec::new();
         for (index, cell) in manifest.cells.iter().enumerate() {
-            let numbers = (0..cell.planned)
+            let retests = self.retests.range((index, 0)..(index + 1, 0));
+            let others = (0..cell.planned).filter(|run| !self.retests.contains_key(&(index, *run)));
+            let numbers = retests
+                .map(|((_, number), _)| *number)
+                .chain(others)
                 .filter(|number| manifest.shard.contains(index, *number))
                 .take(max_runs);
             for number in numbers {
-                runs.push((cell, self.campaign.plan_run(index, number)));
+                runs.push((cell, self.plan_run(index, number)));
             }
         }
         runs

@@ -1,13 +1,13 @@
 //! The work that a campaign sends to its workers.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use checker::Verdict;
 use checker::report::RecoveryTimes;
 use results::VerdictDocument;
-use results::campaign::{Coverage, KnownFailures, RunRecord};
+use results::campaign::{Coverage, Diagnosis, KnownFailures, RunRecord};
 use results::document::{FindingKey, ItemCause};
 use results::outcome::CommandOutcome;
 use results::quote::escape_and_truncate_end;
@@ -17,8 +17,8 @@ use results::run_dir::{
 use sandbox::lookup;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use workloads::campaign::{PlannedRun, Profile};
-use workloads::checks::{fault_count, leader_change_count};
+use workloads::campaign::{AcceptedFinding, PlannedRun, Profile};
+use workloads::checks::{effective_faults, fault_count, leader_change_count};
 use workloads::random::Seed;
 use workloads::scenario::TaskPhase;
 use workloads::{RunOptions, resolve_scenario};
@@ -32,7 +32,7 @@ use crate::rerun::diagnosis::{Questions, diagnose};
 use crate::rerun::shrink::runner::shrink;
 use crate::run::recorded_run::RecordedRun;
 use crate::run::report::{own_command, save_html};
-use crate::run::{self, ExecutionMode, RunLocation, RunRequest, test_command};
+use crate::run::{self, ExecutionMode, RunLocation, RunRequest, plan_file, test_command};
 use crate::supervisor::ClockMode;
 use crate::workers::{Executor, MAX_SUMMARY_CHARS, Task, WorkerError, send_notice};
 
@@ -54,6 +54,10 @@ pub(crate) struct RunTask {
     pub(super) known_failures: KnownFailures,
     /// The time after which no rerun starts.
     pub(super) end: Option<Deadline>,
+    /// The time at which a run is stopped, because the budget is long over.
+    pub(super) cutoff: Option<Deadline>,
+    accepted: Vec<AcceptedFinding>,
+    scenario_file: Option<PathBuf>,
     program: Program,
     options: RunOptions,
     seed: Seed,
@@ -76,49 +80,42 @@ pub(crate) struct FailureFound;
 impl Task for RunTask {
     const KIND: &'static str = "run";
     type Notice = FailureFound;
-    type Output = RunRecord;
+    /// `None` if the run has reached its cutoff without a failure.
+    type Output = Option<RunRecord>;
 
     /// Executes the run. A new failure is diagnosed, and one that may not replay is repeated.
-    fn execute(self, dir: &Path, executor: &mut Executor) -> Result<RunRecord, FatalError> {
+    fn execute(self, dir: &Path, executor: &mut Executor) -> Result<Self::Output, FatalError> {
         let dir = dir.join(&self.record.id);
+        executor.stop_runs_at(self.cutoff.map(Deadline::to_instant));
         let mut run = self.run_or_reuse(&dir, executor)?;
         if run.has_machine_failed() {
             run = self.run_or_reuse(&dir, executor)?;
         }
-
-        let is_unexpected =
-            run.verdict == Verdict::Invalid && !self.must_fail && !run.is_interrupted();
-        if is_unexpected {
-            send_notice::<Self>(FailureFound);
+        if run.verdict == Verdict::Unknown && self.cutoff.is_some_and(Deadline::has_passed) {
+            remove_run(&dir)?;
+            return Ok(None);
         }
 
         let mut record = self.to_record(&run);
+        let is_unexpected =
+            run.verdict == Verdict::Invalid && !self.must_fail && !run.is_interrupted();
+        if is_unexpected && record.has_new_failure(&self.accepted) {
+            send_notice::<Self>(FailureFound);
+        }
+
         // Without a sandbox, a program can keep files from one run to the next.
         let may_differ = !run.replayable || executor.settings.layers.is_none();
         if is_unexpected && may_differ && !self.end.is_some_and(Deadline::has_passed) {
             let rerun_dir = dir.with_extension("again");
             let rerun = self.run_or_reuse(&rerun_dir, executor)?;
-            record.flaky = rerun.verdict != Verdict::Invalid && !rerun.has_machine_failed();
+            let is_spoiled =
+                rerun.has_machine_failed() || self.cutoff.is_some_and(Deadline::has_passed);
+            record.flaky = rerun.verdict != Verdict::Invalid && !is_spoiled;
             remove_run(&rerun_dir)?;
         }
 
         if is_unexpected && run.replayable && !record.flaky && self.known_failures.is_new(&record) {
-            let questions = Questions {
-                needs_faults: self.record.injection.is_none(),
-                is_only_late: self.has_own_recovery,
-                end: self.end,
-            };
-            let request = self.to_request(RunLocation::Exact(dir.clone()));
-            record.diagnosis = Some(diagnose(
-                &request,
-                &mut run,
-                &record.faults,
-                questions,
-                executor,
-            )?);
-            if run.evidence.faults.is_some() {
-                write_verdict(&dir, &run)?;
-            }
+            record.diagnosis = Some(self.diagnose(&mut run, &record, &dir, executor)?);
         }
 
         if run.verdict == Verdict::Valid && !self.is_example && record.late_s.is_none() {
@@ -138,23 +135,11 @@ impl Task for RunTask {
         }
 
         executor.check_signal()?;
-        if self.shrinks
-            && is_unexpected
-            && !record.flaky
-            && !self.end.is_some_and(Deadline::has_passed)
-            && let Ok(recorded) = RecordedRun::open(&dir)
+        if self.shrinks && is_unexpected && !record.flaky && record.has_new_failure(&self.accepted)
         {
-            // A run that cannot be shrunk, such as one in real time, is kept unchanged.
-            let remaining = self.end.map_or(Duration::MAX, Deadline::remaining);
-            let limits = SearchLimits {
-                timeout: SHRINK_LIMITS.timeout.min(remaining),
-                ..SHRINK_LIMITS
-            };
-            if shrink(&recorded, &self.program, None, limits, executor).is_ok() {
-                let _ = save_html(&CommandOutcome::from_run(&run), &executor.settings);
-            }
+            self.shrink(&run, &dir, executor);
         }
-        Ok(record)
+        Ok(Some(record))
     }
 }
 
@@ -167,9 +152,13 @@ impl RunTask {
     ) -> Self {
         let campaign = &request.plan.campaign;
         let spec = &campaign.cells[cell];
+        let retest = request.plan.retests.get(&(cell, number));
         let record = RunRecord {
             cell,
             number,
+            drawn_as: retest
+                .map(|retest| retest.drawn_as)
+                .filter(|&first| first != number),
             plan_hash: run.plan_hash(),
             basis: Some(json!(run.basis).to_string()),
             faults: run.faults().iter().map(ToString::to_string).collect(),
@@ -184,6 +173,9 @@ impl RunTask {
             record,
             known_failures: KnownFailures::default(),
             end: None,
+            cutoff: None,
+            accepted: request.manifest.accepted_in(&request.manifest.cells[cell]),
+            scenario_file: plan_file::scenario_file(&spec.options, &request.plan.base_dir),
             program: request.programs[cell].clone(),
             options: run.options,
             seed: run.seed,
@@ -196,6 +188,44 @@ impl RunTask {
         }
     }
 
+    /// Reruns the failure in `dir`, and adds the result to its verdict.
+    fn diagnose(
+        &self,
+        run: &mut VerdictDocument,
+        record: &RunRecord,
+        dir: &Path,
+        executor: &mut Executor,
+    ) -> Result<Diagnosis, FatalError> {
+        let has_load_of_baseline =
+            record.injection.is_some() || (record.event.is_some() && self.profile.is_some());
+        let questions = Questions {
+            needs_faults: !has_load_of_baseline || record.effective_faults().is_empty(),
+            is_only_late: self.has_own_recovery,
+            end: self.end,
+        };
+        let request = self.to_request(RunLocation::Exact(dir.to_owned()));
+        let diagnosis = diagnose(&request, run, &record.faults, questions, executor)?;
+        if run.evidence.faults.is_some() {
+            write_verdict(dir, run)?;
+        }
+        Ok(diagnosis)
+    }
+
+    /// Shrinks the failure in `dir`. One that cannot be shrunk, as in real time, is kept unchanged.
+    fn shrink(&self, run: &VerdictDocument, dir: &Path, executor: &mut Executor) {
+        let remaining = self.end.map_or(Duration::MAX, Deadline::remaining);
+        let limits = SearchLimits {
+            timeout: SHRINK_LIMITS.timeout.min(remaining),
+            ..SHRINK_LIMITS
+        };
+        if !remaining.is_zero()
+            && let Ok(recorded) = RecordedRun::open(dir)
+            && shrink(&recorded, &self.program, None, limits, executor).is_ok()
+        {
+            let _ = save_html(&CommandOutcome::from_run(run), &executor.settings);
+        }
+    }
+
     pub(super) fn to_request(&self, location: RunLocation) -> RunRequest {
         RunRequest {
             program: self.program.clone(),
@@ -204,6 +234,7 @@ impl RunTask {
             clock: self.clock,
             location,
             verify: false,
+            scenario_file: self.scenario_file.clone(),
             harmless_refusals: self
                 .profile
                 .iter()
@@ -299,6 +330,7 @@ fn complete_record(planned: RunRecord, run: &VerdictDocument) -> RunRecord {
 
     RunRecord {
         verdict: run.verdict,
+        effective_faults: find_effective_faults(&planned.faults, run),
         basis: planned.basis.filter(|_| run.verdict == Verdict::Invalid),
         symptom: shorten_key(symptom),
         untested: run.is_untested(),
@@ -321,6 +353,18 @@ fn complete_record(planned: RunRecord, run: &VerdictDocument) -> RunRecord {
         },
         ..planned
     }
+}
+
+/// Computes [`RunRecord::effective_faults`].
+fn find_effective_faults(enabled: &[String], run: &VerdictDocument) -> Option<Vec<String>> {
+    let mut kinds = effective_faults(&run.checks);
+    // A failure can end the work that would have shown the effect of its fault.
+    let before_failure = run.evidence.faults.iter().flat_map(|faults| &faults.listed);
+    kinds.extend(before_failure.map(|fault| fault.kind.as_str()));
+
+    let mut effective = enabled.to_vec();
+    effective.retain(|kind| kinds.contains(&kind.as_str()));
+    (effective != enabled).then_some(effective)
 }
 
 /// Writes the verdict of a passing run, and deletes every other file that its rerun command does

@@ -133,9 +133,8 @@ fn record_outputs(command: &Command) {
         Command::Test(args) => args.program.reports.files(),
         Command::Grade(args) => [args.program.reports.files(), args.lms.outputs()].concat(),
         Command::Campaign(args) => args.reports.files(),
-        Command::Replay(_) | Command::Shrink(_) | Command::Report(_) | Command::Log(_) => {
-            Vec::new()
-        }
+        Command::Replay(args) => args.reports.files(),
+        Command::Shrink(_) | Command::Report(_) | Command::Log(_) => Vec::new(),
         // The output of a command such as `explain` may become an input.
         _ => return,
     };

@@ -72,6 +72,7 @@ impl Prober {
             options: probe_options(workload),
             location: RunLocation::Exact(dir.path().join("run")),
             verify: false,
+            scenario_file: None,
             harmless_refusals: Vec::new(),
             clock: self.clock,
         };

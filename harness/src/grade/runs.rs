@@ -139,6 +139,7 @@ impl Grader<'_> {
                     _ => dir.join(seed.to_string()),
                 }),
                 verify: self.request.verify,
+                scenario_file: None,
                 harmless_refusals: Vec::new(),
                 clock: self.request.clock,
             }

@@ -30,6 +30,7 @@ impl Grader<'_> {
             options,
             location: RunLocation::Exact(dir.clone()),
             verify: false,
+            scenario_file: None,
             harmless_refusals: Vec::new(),
             clock: self.request.clock,
         };

@@ -1,6 +1,6 @@
 //! A point in real time that several processes share.
 
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 use serde::{Deserialize, Serialize};
 
@@ -26,6 +26,10 @@ impl Deadline {
         self.end
             .duration_since(SystemTime::now())
             .unwrap_or_default()
+    }
+
+    pub(crate) fn to_instant(self) -> Instant {
+        Instant::now() + self.remaining()
     }
 
     pub(crate) fn has_passed(self) -> bool {

@@ -1,5 +1,6 @@
 //! Runs a program to measure its timing, or to find the events at which faults can be aimed.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use results::VerdictDocument;
@@ -77,6 +78,7 @@ pub async fn calibrate(
             clock: ClockMode::Virtual,
             location: RunLocation::Exact(scratch.path().join(node_count.to_string())),
             verify: false,
+            scenario_file: None,
             harmless_refusals: Vec::new(),
         };
 
@@ -148,7 +150,7 @@ pub(crate) async fn profile(
     let node_dir = Path::new(&verdict.run_dir)
         .join(NODES_DIR)
         .join(&plan.layout.ids[0]);
-    let profile = Profile {
+    let mut profile = Profile {
         // Servers without clients work for as long as the run lasts.
         work_s: if work_ns == 0 {
             plan.options.time_limit
@@ -160,13 +162,14 @@ pub(crate) async fn profile(
             .map_or(0.0, |time_ns| time_ns.saturating_sub(start_ns) as f64 / 1e9),
         packets: milestones.packets.try_into().unwrap_or(u32::MAX),
         writes_files: has_data(&node_dir),
-        event_counts: milestones.event_counts,
+        event_counts: BTreeMap::new(),
         timeouts_s: probes.timeouts_s,
         time_slices_per_s: probes.time_slices as f64 / duration_s,
         has_named_leader,
         clock_loop: probes.clock_loop,
         refusals: probes.refusals,
     };
+    profile.set_events(&milestones.event_counts);
     Ok((verdict, profile))
 }
 

@@ -96,6 +96,8 @@ pub struct RunRequest {
     pub location: RunLocation,
     /// Whether to execute the run twice to verify that it is deterministic (virtual time only).
     pub verify: bool,
+    /// See [`Plan::scenario_file`].
+    pub scenario_file: Option<PathBuf>,
     /// See [`Plan::harmless_refusals`].
     pub harmless_refusals: Vec<String>,
 }
@@ -119,6 +121,7 @@ impl RunRequest {
             plan.options.date = Some(clock::today());
         }
         plan.dir.clone_from(&self.program.cluster_dir);
+        plan.scenario_file.clone_from(&self.scenario_file);
         plan.harmless_refusals.clone_from(&self.harmless_refusals);
         Ok(plan)
     }

@@ -12,7 +12,9 @@ use results::run_dir::{
 };
 use serde::Deserialize;
 use workloads::event::RUN_FORMAT;
+use workloads::loader::is_toml_name;
 use workloads::syntax::FileErrors;
+use workloads::{RunOptions, resolve_scenario};
 
 use super::auth_tag::TaggedJson;
 use crate::program::sandbox_policy::is_shared;
@@ -65,6 +67,13 @@ impl OpenRunError {
     }
 }
 
+/// Returns the file of the scenario in `options`, whose name is relative to `base`. A workload and
+/// a built-in scenario have none.
+pub(crate) fn scenario_file(options: &RunOptions, base: &Path) -> Option<PathBuf> {
+    let is_scenario = resolve_scenario(options).is_ok_and(|scenario| scenario.text.is_some());
+    (is_scenario && is_toml_name(&options.workload)).then(|| base.join(&options.workload))
+}
+
 /// Returns the plan as it is stored: with its tag, and without the path of the checkout.
 pub(super) fn to_portable(plan: &Plan, settings: &Settings) -> Plan {
     let mut plan = plan.clone();
@@ -77,10 +86,10 @@ pub(super) fn to_portable(plan: &Plan, settings: &Settings) -> Plan {
             }
         }
 
-        if let Some(dir) = &mut plan.dir
-            && let Some(path) = to_relative(dir, &cwd)
-        {
-            *dir = path;
+        for path in plan.dir.iter_mut().chain(&mut plan.scenario_file) {
+            if let Some(relative) = to_relative(path, &cwd) {
+                *path = relative;
+            }
         }
     }
 
@@ -142,6 +151,8 @@ pub(crate) fn load(path: &Path, workload_text: Option<String>) -> Result<StoredP
         && plan.options.workload_text.as_deref() != Some(&text)
     {
         plan.options.workload_text = Some(text.into());
+        // The user has edited the copy in order to run it.
+        plan.scenario_file = None;
         json = json.without_tag();
     }
 

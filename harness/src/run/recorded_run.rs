@@ -88,7 +88,7 @@ impl RecordedRun {
 
     /// Returns the directory to which the plan's paths are relative: the original one, unless it
     /// lacks the program or the run has moved with its checkout. Then it is the current one.
-    fn project_dir(&self) -> PathBuf {
+    pub(crate) fn project_dir(&self) -> PathBuf {
         let original = Path::new(&self.environment.directory);
         let cwd = std::env::current_dir().unwrap_or_default();
         let has_moved = self.directory.path().is_relative()

@@ -69,7 +69,8 @@ fn command_line(plan: &Plan, scenario: &Scenario, process: usize) -> Option<Stri
     let words = if table.is_background && !plan.bin.is_empty() {
         plan.bin.clone()
     } else {
-        let variables = Variables::new(scenario, layout, layout.node_of(process), ".");
+        let variables =
+            Variables::new(scenario, layout, layout.node_of(process), ".").with_dir(".");
         table
             .command
             .iter()

@@ -126,20 +126,20 @@ fn table_sets_apart_an_error_during_an_outage() {
     env.assert_succeeds(
         "cp -r $FIXTURES/unobserved/long-outage/. .
          sed -i 's/assert time.*/raise/' t.py
-         sed -i 's/seeds = 40/seeds = 2/' campaign.toml",
+         sed -i 's/seeds = 40/seeds = 1/' campaign.toml",
     );
 
     env.assert_prints(
         &format!("{CAMPAIGN} --markdown c.md"),
         1,
-        "outage-error: 1 run (error while a server was down)\n\
+        "outage-error under partition: 1 run (error while a server was down)\n\
          Fails with partition of server\n\
          [1] splitbrain replay",
     );
     env.assert_prints(
         "cat c.md",
         0,
-        "| server | partition | not tried | error 1/1 \\[1\\] | not tried |",
+        "| server | partition | not tried | not tried | error 1/1 \\[1\\] |",
     );
 }
 

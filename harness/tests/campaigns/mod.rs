@@ -1,13 +1,16 @@
 //! Tests that campaigns find bugs, and that sharding, parallel jobs and kills do not change their
 //! results.
 
+mod nights;
+mod regressions;
+
 use std::collections::BTreeSet;
 use std::process::Stdio;
 use std::time::Duration;
 
 use serde_json::Value;
 use support::test_env::TestEnv;
-use support::{require, sample};
+use support::{Skip, require, sample};
 use workloads::Bug;
 
 use crate::grading::submissions::ECHO;
@@ -40,6 +43,21 @@ pub(crate) fn counter_campaign(settings: &str) -> String {
         nemesis = ['partition', 'loss']
         "
     )
+}
+
+/// Returns an environment with a store whose writes get as far as `mode`: `buffer` loses them at a
+/// kill, `flush` at a power loss, and `sync` never.
+fn set_up_store(mode: &str) -> Result<TestEnv, Skip> {
+    let env = TestEnv::with_exact_replay()?;
+    env.assert_succeeds("cp -r $FIXTURES/nightly/. .");
+    set_mode(&env, mode);
+    Ok(env)
+}
+
+fn set_mode(env: &TestEnv, mode: &str) {
+    env.assert_succeeds(&format!(
+        "sed -i 's/^text = .*/text = \"{mode}\"/' store.toml"
+    ));
 }
 
 /// Returns one `ID VERDICT JOURNAL_HASH` string for each run in the `results.jsonl` of the campaign
@@ -155,12 +173,12 @@ fn killed_parallel_campaign_resumes_with_same_results() {
 
     let env = require!(TestEnv::new());
     env.write("c.toml", &counter_campaign("seeds = 5"));
-    let serial = env.run_json("campaign c.toml --jobs 1 --out alone");
+    let serial = env.run_json("campaign c.toml --seed 1 --jobs 1 --out alone");
     let kills = sample::count(5, 25);
 
     for round in 0..kills / KILLS_PER_ROUND {
         let dir = format!("runs/{round}");
-        let args = format!("campaign c.toml --jobs 3 --out {dir}");
+        let args = format!("campaign c.toml --seed 1 --jobs 3 --out {dir}");
         let mut earlier_records = BTreeSet::new();
 
         for trial in round * KILLS_PER_ROUND..(round + 1) * KILLS_PER_ROUND {
@@ -331,7 +349,7 @@ fn time_budget_omits_runs_without_changing_them() {
         "all.toml",
         &counter_campaign(&format!("seeds = {max_runs}\nvary = true")),
     );
-    env.run_json("campaign all.toml --out all");
+    env.run_json("campaign all.toml --seed 1 --out all");
 
     assert!(records(&env, "all").is_superset(&records(&env, "timed")));
 
@@ -396,19 +414,6 @@ fn shrinks_reproducible_failure_and_flags_flaky_one() {
         0,
         "The replay is identical",
     );
-}
-
-#[test]
-fn gitlab_template_shards_and_merges() {
-    let env = require!(TestEnv::with_any_clock());
-    env.write("c.toml", &counter_campaign("seeds = 2"));
-
-    let script = "export CAMPAIGN=c.toml CI_NODE_TOTAL=2
-        job() { grep -o \"splitbrain $1 .*\" $ROOT/integrations/gitlab.yml | CI_NODE_INDEX=$2 sh; }
-        job 'campaign .* --shard' 1; job 'campaign .* --shard' 2; job 'campaign --merge'
-        cat junit.xml";
-
-    env.assert_prints(script, 0, "FAIL: 2 of 4 runs failed. ... failures=\"1\"");
 }
 
 #[test]

@@ -8,7 +8,10 @@ use checker::formatting::format_truncated_list;
 use checker::report::{AnomalyCategory, AnomalyKind};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use workloads::campaign::AcceptedFinding;
 
+use super::causes::{Attribution, attribute};
+use super::finding::{Finding, match_findings};
 use super::records::Cell;
 use super::run_record::RunRecord;
 use super::triggers::Trigger;
@@ -65,14 +68,17 @@ impl Category {
     }
 }
 
-/// The runs of a cell that had one kind of anomaly, with the simplest of them as an example.
+/// The runs of a cell that had one finding, with the simplest of them as an example.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CellFailure {
     /// The identity of the failure.
     #[serde(flatten)]
-    pub key: FindingKey,
+    pub finding: Finding,
     /// The seriousness of the anomaly.
     pub category: Category,
+    /// The entry by which the user has accepted it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accepted: Option<AcceptedFinding>,
     /// The number of runs that had this anomaly.
     pub runs: usize,
     /// The 1-based number of the first run within its cell.
@@ -83,61 +89,72 @@ pub struct CellFailure {
     pub id: String,
     /// A short description of the anomaly in the example.
     pub summary: String,
-    /// The runs, grouped by the faults that cause the anomaly.
+    /// The runs, grouped by the aim of their faults.
     pub triggers: Vec<Trigger>,
     /// The other anomalies of these runs, each with its number of runs.
     #[serde(with = "as_pairs")]
     #[schemars(with = "Vec<(FindingKey, usize)>")]
     pub consequences: BTreeMap<FindingKey, usize>,
+    /// The numbers of the runs, in ascending order.
+    #[serde(skip)]
+    pub(super) numbers: Vec<u32>,
 }
 
 impl CellFailure {
-    /// Groups those runs of a cell that did not pass.
-    pub(super) fn from_runs(runs: &[&RunRecord]) -> Vec<Self> {
-        let mut by_headline: BTreeMap<_, Vec<&RunRecord>> = BTreeMap::new();
-        for run in runs.iter().filter(|run| run.verdict != Verdict::Valid) {
+    /// Groups those runs of a cell that did not pass. `accepted` must apply to the cell.
+    pub(super) fn from_runs(runs: &[&RunRecord], accepted: &[AcceptedFinding]) -> Vec<Self> {
+        let mut groups: BTreeMap<_, Vec<Attribution<'_>>> = BTreeMap::new();
+        for attribution in attribute(runs) {
+            let run = attribution.run;
             let category = Category::new(run.verdict, &run.symptom.kind);
-            // An outage hits whichever line happens to run.
-            let key = if category == Category::Outage {
-                FindingKey::from_kind(&run.symptom.kind)
-            } else {
-                run.symptom.clone()
-            };
-            by_headline.entry((category, key)).or_default().push(run);
+            let group = groups.entry((category, attribution.finding.clone()));
+            group.or_default().push(attribution);
         }
 
-        let mut groups = Vec::from_iter(
-            by_headline
-                .into_iter()
-                .map(|((category, key), runs)| Self::new(category, key, &runs)),
-        );
-        groups.sort_by_key(|group| (group.category, Reverse(group.runs)));
-
-        let mut failures: Vec<Self> = Vec::new();
-        for group in groups {
-            match failures.iter_mut().find(|failure| failure.explains(&group)) {
-                Some(failure) => failure.absorb(group),
-                None => failures.push(group),
-            }
+        let mut failures = Vec::new();
+        for ((category, finding), attributions) in groups {
+            failures.push(Self::new(category, finding, &attributions));
         }
+
+        let known = Vec::from_iter(accepted.iter().map(Finding::from));
+        let conclusive = failures
+            .iter()
+            .take_while(|failure| failure.is_conclusive());
+        let found = Vec::from_iter(conclusive.map(|failure| &failure.finding));
+        for (position, index) in match_findings(&known, &found).into_iter().enumerate() {
+            failures[position].accepted = index.map(|index| accepted[index].clone());
+        }
+
+        failures.sort_by_key(|failure| {
+            (
+                failure.accepted.is_some(),
+                failure.category,
+                Reverse(failure.runs),
+            )
+        });
         failures
     }
 
-    fn new(category: Category, key: FindingKey, runs: &[&RunRecord]) -> Self {
+    fn new(category: Category, finding: Finding, attributions: &[Attribution<'_>]) -> Self {
+        let runs = Vec::from_iter(attributions.iter().map(|attribution| attribution.run));
         let mut consequences = BTreeMap::new();
-        for run in runs {
+        for run in &runs {
             for other in run.anomalies.keys().filter(|other| **other != run.symptom) {
                 *consequences.entry(other.clone()).or_default() += 1;
             }
         }
 
-        let triggers = Trigger::from_runs(runs);
+        let triggers = match category {
+            Category::Inconclusive => Vec::new(),
+            _ => Trigger::merge(attributions.iter().map(Trigger::new).collect()),
+        };
         let is_simplest =
             |run: &&&RunRecord| triggers.first().is_some_and(|trigger| trigger.id == run.id);
         let example = runs.iter().find(is_simplest).unwrap_or(&runs[0]);
         Self {
-            key,
+            finding,
             category,
+            accepted: None,
             runs: runs.len(),
             after_seeds: runs[0].number + 1,
             seed: example.seed.clone(),
@@ -145,46 +162,30 @@ impl CellFailure {
             summary: example.headline().to_owned(),
             triggers,
             consequences,
+            numbers: runs.iter().map(|run| run.number).collect(),
         }
     }
 
-    /// Returns whether two wrong results have occurred together, and `other` needs no other faults.
-    /// An assertion or a rule that has a name of its own stays a finding.
-    fn explains(&self, other: &Self) -> bool {
-        let are_wrong_results =
-            [self.category, other.category] == [Category::Safety; 2] && other.key.subject.is_none();
-        let have_met = self.consequences.contains_key(&other.key)
-            || other.consequences.contains_key(&self.key);
-        are_wrong_results
-            && have_met
-            && other.triggers.iter().all(|theirs| {
-                self.triggers
-                    .iter()
-                    .any(|ours| ours.has_only_faults_of(theirs) || theirs.has_only_faults_of(ours))
-            })
-    }
-
-    fn absorb(&mut self, other: Self) {
-        self.runs += other.runs;
-        self.after_seeds = self.after_seeds.min(other.after_seeds);
-        self.triggers = Trigger::merge([&self.triggers[..], &other.triggers].concat());
-        *self.consequences.entry(other.key).or_default() += other.runs;
-        add_counts(&mut self.consequences, &other.consequences);
-        self.consequences.remove(&self.key);
+    /// Returns whether the runs have failed.
+    pub(crate) fn is_conclusive(&self) -> bool {
+        self.category != Category::Inconclusive
     }
 }
 
-/// One kind of anomaly in a whole campaign.
+/// One finding in a whole campaign.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct AnomalyCount {
     /// The identity of the failure.
     #[serde(flatten)]
-    pub key: FindingKey,
+    pub finding: Finding,
     /// The seriousness of the anomaly.
     pub category: Category,
+    /// The entry by which the user has accepted it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accepted: Option<AcceptedFinding>,
     /// The number of runs that had this anomaly.
     pub runs: usize,
-    /// The runs, grouped by the faults that cause the anomaly.
+    /// The runs, grouped by the aim of their faults.
     pub triggers: Vec<Trigger>,
     /// The other anomalies of these runs, each with its number of runs.
     #[serde(with = "as_pairs")]
@@ -222,7 +223,8 @@ impl AnomalyCount {
         (!self.consequences.is_empty()).then(|| format!("Also in these runs: {list}."))
     }
 
-    /// Sums the failures of all cells. Sorts them by category, then by frequency.
+    /// Sums the failures of all cells. Sorts them by category, then by frequency, with the accepted
+    /// ones last.
     pub(super) fn from_cells<'a>(
         cells: impl Iterator<Item = (&'a Cell, &'a Vec<CellFailure>)>,
     ) -> Vec<Self> {
@@ -230,24 +232,37 @@ impl AnomalyCount {
         for (cell, failures) in cells {
             for failure in failures {
                 let count = by_kind
-                    .entry((failure.category, &failure.key))
+                    .entry((
+                        failure.category,
+                        &failure.finding,
+                        failure.accepted.is_some(),
+                    ))
                     .or_insert_with(|| Self::with_example(cell, failure));
                 count.runs += failure.runs;
                 count.triggers = Trigger::merge([&count.triggers[..], &failure.triggers].concat());
-                add_counts(&mut count.consequences, &failure.consequences);
+                for (key, runs) in &failure.consequences {
+                    *count.consequences.entry(key.clone()).or_default() += runs;
+                }
             }
         }
 
         let mut counts: Vec<Self> = by_kind.into_values().collect();
-        counts.sort_by_key(|count| (count.category, Reverse(count.runs)));
+        counts.sort_by_key(|count| {
+            (
+                count.accepted.is_some(),
+                count.category,
+                Reverse(count.runs),
+            )
+        });
         counts
     }
 
     /// Creates a count of zero, whose example is the first run of `failure`.
     fn with_example(cell: &Cell, failure: &CellFailure) -> Self {
         Self {
-            key: failure.key.clone(),
+            finding: failure.finding.clone(),
             category: failure.category,
+            accepted: failure.accepted.clone(),
             runs: 0,
             triggers: Vec::new(),
             consequences: BTreeMap::new(),
@@ -259,11 +274,5 @@ impl AnomalyCount {
                 summary: failure.summary.clone(),
             },
         }
-    }
-}
-
-fn add_counts(sums: &mut BTreeMap<FindingKey, usize>, counts: &BTreeMap<FindingKey, usize>) {
-    for (key, count) in counts {
-        *sums.entry(key.clone()).or_default() += count;
     }
 }

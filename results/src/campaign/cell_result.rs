@@ -3,13 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::Verdict;
-use checker::formatting::truncate;
+use checker::formatting::{pluralize, truncate};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use workloads::campaign::pair_name;
 
 use super::anomalies::CellFailure;
 use super::coverage::UntriedFaults;
 use super::fault_table::FaultRow;
+use super::memory::CellMemory;
 use super::records::{Cell, Manifest, Records, Shard};
 use super::run_record::RunRecord;
 
@@ -25,6 +27,12 @@ pub struct CellResult {
     pub runs: usize,
     /// The number of runs that failed.
     pub invalid: usize,
+    /// The number of those whose finding is accepted. They do not count toward the verdict.
+    #[serde(default)]
+    pub known: usize,
+    /// The number of earlier findings whose runs were not repeated. The cell then cannot pass.
+    #[serde(default)]
+    pub not_retested: usize,
     /// The number of inconclusive runs.
     pub unknown: usize,
     /// The number of inconclusive runs that the machine may have spoiled, for example by killing
@@ -50,14 +58,14 @@ pub struct CellResult {
     pub unsatisfied: Vec<String>,
     /// The number of pairs of an event and a fault that the runs could aim at.
     pub known_pairs: usize,
-    /// The pairs that have occurred in a run, such as `kill at redis: rename dump.rdb`.
+    /// The pairs that have occurred in this or an earlier campaign, such as
+    /// `kill at redis: rename dump.rdb`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub tried_pairs: BTreeSet<String>,
     /// The planned runs that were not completed, as inclusive ranges of 1-based run numbers.
     /// With a time budget, it is empty unless the cell has no runs at all.
     pub not_done: Vec<[u32; 2]>,
-    /// The first run for each kind of anomaly, with safety violations first and inconclusive runs
-    /// last.
+    /// The findings, with safety violations first and accepted ones last.
     pub failures: Vec<CellFailure>,
 }
 
@@ -77,22 +85,27 @@ impl CellResult {
         let untested = runs.len() - counted.len();
         let machine_failed = runs.iter().filter(|run| run.machine_failed).count();
 
+        let earlier = manifest.memory_of(&cell);
+        let failures = CellFailure::from_runs(&counted, &manifest.accepted_in(&cell));
+        let accepted = failures.iter().filter(|failure| failure.accepted.is_some());
+        let known: usize = accepted.clone().map(|failure| failure.runs).sum();
+        // Such a failure may end a run before it has tested anything.
+        let without_faults = accepted.filter(|failure| failure.finding.faults.is_empty());
+        let blocked: usize = without_faults.map(|failure| failure.runs).sum();
+
         let baseline_failed = runs.iter().any(|run| run.is_baseline);
-        let planned = manifest
-            .injections
-            .get(cell_index)
-            .map_or(&[][..], Vec::as_slice);
-        // Another shard may have the other faults.
+        // Another shard may have the other runs.
         let has_all_runs = !baseline_failed && !runs.is_empty() && manifest.shard == Shard::WHOLE;
-        let untried =
-            UntriedFaults::find(&cell, planned, &runs, manifest.is_timed).filter(|_| has_all_runs);
+        let untried = UntriedFaults::find(manifest, cell_index, &runs).filter(|_| has_all_runs);
+        let awaited = records.awaiting_retest(cell_index);
+        let not_retested = if has_all_runs { awaited.len() } else { 0 };
         let not_done = missing_runs(manifest, cell_index, &runs);
-        let is_partial = runs.len() == unknown
-            || machine_failed > 0
+        let is_partial = runs.len() == unknown + blocked
+            || machine_failed + not_retested > 0
             || !not_done.is_empty()
             || untried.is_some();
 
-        let allowed = allowed_failures(manifest, &cell, runs.len(), untested);
+        let allowed = known + allowed_failures(manifest, &cell, runs.len(), untested);
         let verdict = if invalid > allowed {
             Verdict::Invalid
         } else if invalid + unknown > allowed || is_partial {
@@ -101,25 +114,27 @@ impl CellResult {
             Verdict::Valid
         };
 
-        let failures = CellFailure::from_runs(&counted);
+        let planned = manifest.planned_injections(cell_index);
         Self {
             cell,
             verdict,
             runs: runs.len(),
             invalid,
+            known,
+            not_retested,
             unknown,
             machine_failed,
             untested,
             untried,
             unsatisfied: unsatisfied_assertions(&runs),
             known_pairs: runs.iter().map(|run| run.pair_count).max().unwrap_or(0),
-            tried_pairs: tried_pairs(&runs),
+            tried_pairs: tried_pairs(&runs, earlier),
             flaky: runs.iter().filter(|run| run.flaky).count(),
             not_done,
             baseline_failed,
             late: runs.iter().filter(|run| run.late_s.is_some()).count(),
             max_late_s: runs.iter().filter_map(|run| run.late_s).max(),
-            fault_table: FaultRow::from_runs(planned, &runs, &failures),
+            fault_table: FaultRow::from_runs(planned, &runs, &failures, earlier),
             failures,
         }
     }
@@ -131,6 +146,13 @@ impl CellResult {
         let mut parts = Vec::new();
         if self.baseline_failed {
             parts.push("the run without faults must pass first".to_owned());
+        }
+        if self.known == self.runs && self.known > 0 && self.verdict == Verdict::Unknown {
+            parts.push("every run ended at a known finding".to_owned());
+        }
+        if self.not_retested > 0 {
+            let findings = pluralize(self.not_retested, "earlier finding");
+            parts.push(format!("{findings} not run again"));
         }
         if let Some(seconds) = self.max_late_s {
             parts.push(format!(
@@ -160,7 +182,7 @@ impl CellResult {
         if self.known_pairs > 0 {
             parts.push(format!(
                 "tried {} of {} pairs of event and fault",
-                self.tried_pairs.len(),
+                self.tried_pairs.len().min(self.known_pairs),
                 self.known_pairs
             ));
         }
@@ -215,11 +237,11 @@ fn have_most_injections_missed(runs: &[&RunRecord]) -> bool {
     2 * missed > injected.count()
 }
 
-fn tried_pairs(runs: &[&RunRecord]) -> BTreeSet<String> {
-    let mut pairs = BTreeSet::new();
+fn tried_pairs(runs: &[&RunRecord], earlier: Option<&CellMemory>) -> BTreeSet<String> {
+    let mut pairs = earlier.map_or_else(BTreeSet::new, |known| known.pairs.clone());
     for run in runs {
         if let Some(event) = &run.event {
-            pairs.insert(format!("{} at {event}", run.faults.join(", ")));
+            pairs.insert(pair_name(&run.faults.join(", "), event));
         }
     }
     pairs

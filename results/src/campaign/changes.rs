@@ -1,13 +1,15 @@
-//! Compares the anomalies of two campaigns.
+//! Compares the findings of two campaigns.
 
 use std::collections::BTreeMap;
 
 use checker::Verdict;
 use serde::{Deserialize, Serialize};
 
-use super::anomalies::{Category, CellFailure};
+use super::anomalies::CellFailure;
 use super::document::CampaignDocument;
-use super::records::{Cell, Origin, Records};
+use super::finding::{Finding, match_findings};
+use super::memory::{CellMemory, Memory, OpenFinding};
+use super::records::{Origin, Records};
 use super::run_record::RunRecord;
 use crate::document::FindingKey;
 
@@ -16,29 +18,29 @@ use crate::document::FindingKey;
 pub struct Changes {
     /// The time and the commit of the previous campaign.
     pub previous: Origin,
-    /// New anomalies, then remaining ones, then fixed ones.
+    /// New findings, then remaining ones, then fixed ones.
     pub changes: Vec<Change>,
 }
 
-/// The status of one kind of anomaly in one cell.
+/// The status of one finding in one cell.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Change {
-    /// Whether the anomaly is new, remains or is fixed.
+    /// Whether the finding is new, remains or is fixed.
     pub status: ChangeStatus,
-    /// The anomaly id.
+    /// The identity of the finding.
     #[serde(flatten)]
-    pub key: FindingKey,
+    pub finding: Finding,
     /// The name of the program.
     pub program: String,
     /// The workload, followed by the options that distinguish the cell.
     pub workload: String,
-    /// The number of runs that had the anomaly in the previous campaign.
+    /// The number of runs that had it in the previous campaign.
     pub runs_before: usize,
     /// The number of runs that have it now.
     pub runs_now: usize,
 }
 
-/// The way in which an anomaly changed between two campaigns.
+/// The way in which a finding changed between two campaigns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ChangeStatus {
@@ -46,6 +48,8 @@ pub enum ChangeStatus {
     New,
     /// Both campaigns found it.
     StillFailing,
+    /// This campaign found it, and the user has accepted it.
+    Known,
     /// Only the previous campaign found it, and its failing plans have run again and passed.
     Fixed,
     /// Only the previous campaign found it, but one of its failing plans has not passed since.
@@ -59,99 +63,77 @@ impl ChangeStatus {
         match self {
             Self::New => "new",
             Self::StillFailing => "still failing",
+            Self::Known => "known",
             Self::Fixed => "fixed",
             Self::NotTested => "not tested",
         }
     }
 }
 
-/// The identity of a cell across campaigns.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct CellName<'a> {
-    program: &'a str,
-    workload: String,
+/// Returns whether the runs of `cause`, which also had `others`, have shown `finding` too. Which
+/// anomaly is the headline can vary.
+fn is_consequence<'a>(
+    finding: &Finding,
+    cause: &Finding,
+    mut others: impl Iterator<Item = &'a FindingKey>,
+) -> bool {
+    others.any(|key| Finding::new(key.clone(), &cause.faults).may_cover(finding))
 }
 
-impl<'a> CellName<'a> {
-    fn new(cell: &'a Cell) -> Self {
-        Self {
-            program: &cell.program,
-            workload: cell.label(),
-        }
+/// Returns the changes for the `failures` of a cell, and the `open` findings that are not among
+/// them.
+fn compare_cell<'a>(
+    open: &'a [OpenFinding],
+    failures: &[&CellFailure],
+    to_change: impl Fn(ChangeStatus, &Finding, usize, usize) -> Change,
+) -> (Vec<Change>, Vec<&'a OpenFinding>) {
+    let known = Vec::from_iter(open.iter().map(|earlier| earlier.finding.clone()));
+    let found = Vec::from_iter(failures.iter().map(|failure| &failure.finding));
+    let matches = match_findings(&known, &found);
+
+    let mut changes = Vec::new();
+    for (failure, index) in failures.iter().zip(&matches) {
+        let earlier = index.map(|index| &open[index]).or_else(|| {
+            open.iter()
+                .find(|old| is_consequence(&failure.finding, &old.finding, old.consequences.iter()))
+        });
+        let status = match earlier {
+            _ if failure.accepted.is_some() => ChangeStatus::Known,
+            Some(_) => ChangeStatus::StillFailing,
+            None => ChangeStatus::New,
+        };
+        let runs_before = earlier.map_or(0, |earlier| earlier.runs);
+        changes.push(to_change(
+            status,
+            &failure.finding,
+            runs_before,
+            failure.runs,
+        ));
     }
-}
 
-/// One kind of anomaly in one cell. The order of the fields is the order in reports.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Finding<'a> {
-    category: Category,
-    key: FindingKey,
-    cell: CellName<'a>,
-}
-
-/// The number of runs that had a finding in each of the two campaigns.
-#[derive(Default)]
-struct RunCounts {
-    before: usize,
-    now: usize,
-    /// Whether an example of the previous campaign has not passed in this one.
-    is_unresolved: bool,
-}
-
-/// Returns the conclusive findings of a campaign, each with its cell and its runs.
-fn findings(campaign: &CampaignDocument) -> Vec<(Finding<'_>, &Cell, &CellFailure)> {
-    let mut findings = Vec::new();
-    for result in &campaign.cells {
-        for failure in &result.failures {
-            if failure.category == Category::Inconclusive {
-                continue;
+    let mut missing = Vec::new();
+    for (index, earlier) in open.iter().enumerate() {
+        if matches.contains(&Some(index)) {
+            continue;
+        }
+        let finding = &earlier.finding;
+        let cause = failures
+            .iter()
+            .find(|failure| is_consequence(finding, &failure.finding, failure.consequences.keys()));
+        match cause {
+            Some(cause) => {
+                let status = ChangeStatus::StillFailing;
+                changes.push(to_change(status, finding, earlier.runs, cause.runs));
             }
-            let finding = Finding {
-                category: failure.category,
-                key: failure.key.without_location(),
-                cell: CellName::new(&result.cell),
-            };
-            findings.push((finding, &result.cell, failure));
+            None => missing.push(earlier),
         }
     }
-    findings
-}
-
-/// Returns the number of runs that list a finding under another headline.
-fn count_as_consequence(campaign: &CampaignDocument, finding: &Finding<'_>) -> usize {
-    campaign
-        .cells
-        .iter()
-        .filter(|result| result.invalid > 0 && CellName::new(&result.cell) == finding.cell)
-        .flat_map(|result| &result.failures)
-        .flat_map(|failure| &failure.consequences)
-        .filter(|(key, _)| key.without_location() == finding.key)
-        .map(|(_, runs)| runs)
-        .sum()
+    (changes, missing)
 }
 
 impl Records {
-    /// Returns the runs that stand for `failure`: one for each set of faults that causes it.
-    fn examples<'a>(&'a self, failure: &'a CellFailure) -> impl Iterator<Item = &'a RunRecord> {
-        let is_example =
-            |run: &&RunRecord| failure.triggers.iter().any(|trigger| trigger.id == run.id);
-        self.runs.values().filter(is_example)
-    }
-
-    /// Returns the runs that a later campaign must pass in order to call their findings fixed.
-    #[must_use]
-    pub fn failing_examples(&self) -> Vec<RunRecord> {
-        let document = CampaignDocument::from_records(self);
-        let failures = document.cells.iter().flat_map(|result| &result.failures);
-        failures
-            .flat_map(|failure| self.examples(failure))
-            .cloned()
-            .collect()
-    }
-
     /// Returns whether the plan of `earlier`, a run of `earlier_cell`, has passed.
-    fn has_passed(&self, earlier: &RunRecord, earlier_cell: &Cell) -> bool {
-        let name = CellName::new(earlier_cell);
+    fn has_passed(&self, earlier: &RunRecord, earlier_cell: &CellMemory) -> bool {
         self.non_control_runs().any(|(cell, run)| {
             // Only a baseline that fails has a record, and other runs start after one that passes.
             let is_same_plan = if earlier.is_baseline {
@@ -159,72 +141,81 @@ impl Records {
             } else {
                 run.plan_hash == earlier.plan_hash
             };
-            run.verdict == Verdict::Valid && is_same_plan && CellName::new(cell) == name
+            run.verdict == Verdict::Valid && is_same_plan && earlier_cell.is_about(cell)
         })
     }
 }
 
 impl Changes {
-    /// Compares the records of a campaign with those of the previous one.
+    /// Compares the records of a campaign with the state after the previous one.
     #[must_use]
-    pub fn new(previous: &Records, current: &Records) -> Self {
-        let before = &CampaignDocument::from_records(previous);
-        let now = &CampaignDocument::from_records(current);
-
-        let mut counts: BTreeMap<Finding<'_>, RunCounts> = BTreeMap::new();
-        for (finding, cell, failure) in findings(before) {
-            let mut examples = previous.examples(failure);
-            let have_passed = examples.all(|run| current.has_passed(run, cell));
-            let runs = counts.entry(finding).or_default();
-            runs.before += failure.runs;
-            runs.is_unresolved |= !have_passed || now.void;
+    pub fn new(previous: &Memory, current: &Records) -> Self {
+        let now = CampaignDocument::from_records(current);
+        let mut cells = BTreeMap::new();
+        for earlier in &previous.cells {
+            let name = (&earlier.program, earlier.workload.clone());
+            cells.insert(name, (Some(earlier), Vec::new()));
         }
-        for (finding, _, failure) in findings(now) {
-            counts.entry(finding).or_default().now += failure.runs;
-        }
-
-        for (finding, runs) in &mut counts {
-            runs.before += count_as_consequence(before, finding);
-            runs.now += count_as_consequence(now, finding);
+        for result in &now.cells {
+            let name = (&result.cell.program, result.cell.label());
+            let (_, failures) = cells.entry(name).or_default();
+            failures.extend(
+                result
+                    .failures
+                    .iter()
+                    .filter(|failure| failure.is_conclusive()),
+            );
         }
 
         let mut changes = Vec::new();
-        for (finding, runs) in counts {
-            let status = if runs.before == 0 {
-                ChangeStatus::New
-            } else if runs.now > 0 {
-                ChangeStatus::StillFailing
-            } else if runs.is_unresolved {
-                ChangeStatus::NotTested
-            } else {
-                ChangeStatus::Fixed
-            };
-            changes.push(Change {
+        for ((program, workload), (earlier, failures)) in cells {
+            let to_change = |status, finding: &Finding, runs_before, runs_now| Change {
                 status,
-                key: finding.key,
-                program: finding.cell.program.to_owned(),
-                workload: finding.cell.workload,
-                runs_before: runs.before,
-                runs_now: runs.now,
-            });
+                finding: finding.clone(),
+                program: program.clone(),
+                workload: workload.clone(),
+                runs_before,
+                runs_now,
+            };
+            let open = earlier.map_or(&[][..], |earlier| &earlier.findings);
+            let (found, missing) = compare_cell(open, &failures, to_change);
+            changes.extend(found);
+
+            for open in missing {
+                let has_passed = |run| earlier.is_some_and(|cell| current.has_passed(run, cell));
+                let status = if open.examples.iter().all(has_passed) && !now.void {
+                    ChangeStatus::Fixed
+                } else {
+                    ChangeStatus::NotTested
+                };
+                changes.push(to_change(status, &open.finding, open.runs, 0));
+            }
         }
         changes.sort_by_key(|change| change.status);
 
         Self {
-            previous: previous.manifest.origin.clone(),
+            previous: previous.origin.clone(),
             changes,
         }
     }
 
-    /// Returns one sentence with the number of new, remaining and fixed anomalies.
+    /// Returns one sentence with the number of new, remaining and fixed findings.
     #[must_use]
     pub fn summary(&self) -> String {
+        use ChangeStatus::{Fixed, Known, New, StillFailing};
+
+        let has_known = self.changes.iter().any(|change| change.status == Known);
+        let mut statuses = vec![New, StillFailing, Known, Fixed];
+        statuses.retain(|&status| status != Known || has_known);
+        let counts = Vec::from_iter(
+            statuses
+                .into_iter()
+                .map(|status| self.describe_count(status)),
+        );
         format!(
-            "Since the previous campaign ({}): {}, {}, {}.",
+            "Since the previous campaign ({}): {}.",
             self.previous,
-            self.describe_count(ChangeStatus::New),
-            self.describe_count(ChangeStatus::StillFailing),
-            self.describe_count(ChangeStatus::Fixed)
+            counts.join(", ")
         )
     }
 

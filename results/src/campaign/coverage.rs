@@ -8,7 +8,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use workloads::campaign::Injection;
 
-use super::records::Cell;
+use super::memory::CellMemory;
+use super::records::Manifest;
 use super::run_record::RunRecord;
 
 /// Counts of what one run or a whole campaign has exercised.
@@ -88,17 +89,28 @@ pub struct UntriedFaults {
 }
 
 impl UntriedFaults {
-    /// Returns `None` if every fault was tested on every role. `planned` is in run order.
+    /// Returns `None` if this campaign and the earlier ones have tested every fault of a cell on
+    /// every role.
     pub(super) fn find(
-        cell: &Cell,
-        planned: &[Injection],
+        manifest: &Manifest,
+        cell_index: usize,
         runs: &[&RunRecord],
-        is_timed: bool,
     ) -> Option<Self> {
-        let (names, needed_runs) = if planned.is_empty() {
-            find_kinds(cell, runs)
-        } else {
-            find_rows(planned, runs)
+        let cell = &manifest.cells[cell_index];
+        let earlier = manifest.memory_of(cell);
+        let (names, needed_runs) = match manifest.planned_injections(cell_index) {
+            [] => {
+                // Most runs leave out the faults of accepted findings.
+                let accepted = manifest.accepted_in(cell);
+                let avoided = Vec::from_iter(accepted.iter().flat_map(|entry| &entry.faults));
+                let mut kinds = cell.faults.clone();
+                kinds.retain(|kind| {
+                    avoided.iter().all(|fault| fault.as_str() != kind)
+                        && earlier.is_none_or(|known| !known.kinds.contains(kind))
+                });
+                find_kinds(kinds, runs)
+            }
+            planned => find_rows(planned, runs, earlier),
         };
         if names.is_empty() {
             return None;
@@ -110,7 +122,7 @@ impl UntriedFaults {
             names,
             needed_runs,
             needed_minutes: needed_runs
-                .filter(|_| is_timed)
+                .filter(|_| manifest.is_timed)
                 .map(|count| (count as f64 * minutes_per_run) as u64 + 1),
         })
     }
@@ -126,12 +138,14 @@ impl UntriedFaults {
 
     /// Returns the sentences that explain an UNKNOWN. `cell_count` cells share any time budget.
     pub(super) fn explain(&self, cell_count: usize) -> String {
+        const AGAIN: &str = "continue with further campaigns";
+
         let remedy = match self.needed_runs {
             Some(runs) if let Some(minutes) = self.needed_minutes => {
                 let minutes = minutes.saturating_mul(cell_count as u64);
-                format!("That takes about {runs} runs: use --time-budget {minutes}m")
+                format!("That takes about {runs} runs: use --time-budget {minutes}m, or {AGAIN}")
             }
-            Some(runs) => format!("That takes about {runs} runs: set `seeds = {runs}`"),
+            Some(runs) => format!("That takes about {runs} runs: set `seeds = {runs}`, or {AGAIN}"),
             None => "Their runs tested too little. Allow more runs, or omit them from `nemesis`"
                 .to_owned(),
         };
@@ -139,10 +153,10 @@ impl UntriedFaults {
     }
 }
 
-/// Returns the kinds of fault that no run has tested. Each run draws about half of them.
-fn find_kinds(cell: &Cell, runs: &[&RunRecord]) -> (Vec<String>, Option<u64>) {
+/// Returns those kinds of fault in `names` that no run has tested. Each run draws about half.
+fn find_kinds(mut names: Vec<String>, runs: &[&RunRecord]) -> (Vec<String>, Option<u64>) {
     let is_drawn_by = |run: &RunRecord, kind: &String| run.faults.contains(kind);
-    let mut names = cell.faults.clone();
+    let needed_runs = 2 * (runs.len() + names.len()) as u64;
     names.retain(|kind| {
         !runs
             .iter()
@@ -150,15 +164,22 @@ fn find_kinds(cell: &Cell, runs: &[&RunRecord]) -> (Vec<String>, Option<u64>) {
     });
 
     let is_undrawn = |kind: &String| !runs.iter().any(|run| is_drawn_by(run, kind));
-    let needed_runs = 2 * (runs.len() + cell.faults.len()) as u64;
     let lacks_runs = names.iter().any(is_undrawn);
     (names, lacks_runs.then_some(needed_runs))
 }
 
-/// Returns the rows of the table of roles and faults that no run has tested.
-fn find_rows(planned: &[Injection], runs: &[&RunRecord]) -> (Vec<String>, Option<u64>) {
+/// Returns the rows of the table of roles and faults that no run has tested. `planned` is in the
+/// order of the runs.
+fn find_rows(
+    planned: &[Injection],
+    runs: &[&RunRecord],
+    earlier: Option<&CellMemory>,
+) -> (Vec<String>, Option<u64>) {
     let mut injected_count: usize = 0;
     let mut met = BTreeSet::new();
+    for (injection, _) in earlier.into_iter().flat_map(|known| &known.table) {
+        met.insert((&injection.role, injection.fault));
+    }
     for run in runs {
         if let Some(injection) = &run.injection {
             injected_count += 1;
@@ -176,7 +197,7 @@ fn find_rows(planned: &[Injection], runs: &[&RunRecord]) -> (Vec<String>, Option
         }
     }
 
-    // At most every second run is a harsh one, which has no row.
+    // At most every second run is an aimed or a harsh one, which has no row.
     let has_other_runs = injected_count < runs.len() || runs.len() < 2;
     let needed_runs = needed_count as u64 * if has_other_runs { 2 } else { 1 };
     (

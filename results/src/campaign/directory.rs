@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::changes::Changes;
 use super::document::{CampaignDocument, StoredVerdicts};
+use super::memory::Memory;
 use super::migrate;
 use super::records::{Manifest, Records};
 use super::run_record::RunRecord;
@@ -168,12 +169,26 @@ impl CampaignDir<'_> {
             .map_err(RunDirError::write(&path))
     }
 
-    /// Finds the most recent campaign that started before this one, has the same name and shard,
-    /// and is complete. Searches the sibling directories and `others`.
+    /// Finds the most recent campaign that started before that of `manifest`, has the same name and
+    /// shard, and is complete. Searches `others` and the siblings of `own_dir`, which need not
+    /// exist.
     #[must_use]
-    pub fn find_previous(self, manifest: &Manifest, others: Vec<PathBuf>) -> Option<PathBuf> {
-        let own_dir = self.0.canonicalize().ok()?;
-        let siblings = readable_entries(own_dir.parent()?).map(|entry| entry.path());
+    pub fn find_previous(
+        own_dir: Option<&Path>,
+        manifest: &Manifest,
+        others: Vec<PathBuf>,
+    ) -> Option<PathBuf> {
+        let resolve = |dir: &Path| {
+            dir.canonicalize()
+                .or_else(|_| std::path::absolute(dir))
+                .ok()
+        };
+        let own_dir = own_dir.and_then(resolve);
+        let parent = own_dir.as_deref().and_then(Path::parent);
+        let siblings = parent
+            .into_iter()
+            .flat_map(readable_entries)
+            .map(|entry| entry.path());
 
         let mut earlier = Vec::new();
         for dir in siblings.chain(others) {
@@ -184,7 +199,7 @@ impl CampaignDir<'_> {
                 && other.shard == manifest.shard
                 && other.origin.date < manifest.origin.date
                 && other.missing_shards().is_empty();
-            if is_comparable {
+            if is_comparable && resolve(&dir) != own_dir {
                 earlier.push((other.origin, dir));
             }
         }
@@ -193,14 +208,13 @@ impl CampaignDir<'_> {
         Some(latest_dir)
     }
 
-    /// Compares `records` with the campaign in `previous`, and saves the result.
+    /// Compares `records` with the state after the `previous` campaign, and saves the result.
     ///
     /// # Errors
     ///
-    /// Fails if the previous campaign cannot be read or the file cannot be written.
-    pub fn write_changes(self, records: &Records, previous: &Path) -> Result<(), RunDirError> {
-        let changes = Changes::new(&CampaignDir(previous).read()?, records);
-        write_json(&self.0.join(CHANGES_FILE), &changes)
+    /// Fails if the file cannot be written.
+    pub fn write_changes(self, records: &Records, previous: &Memory) -> Result<(), RunDirError> {
+        write_json(&self.0.join(CHANGES_FILE), &Changes::new(previous, records))
     }
 
     /// Reads the comparison with the previous campaign, if there is one.

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::Verdict;
-use checker::formatting::format_list;
+use checker::formatting::{format_list, format_truncated_list};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use workloads::campaign::AcceptedFinding;
 
 use super::anomalies::AnomalyCount;
 use super::cell_result::CellResult;
@@ -31,8 +32,11 @@ pub struct CampaignDocument {
     pub results_hash: String,
     /// The work and the faults of all runs, excluding self-checks.
     pub coverage: Coverage,
-    /// Each kind of anomaly that was found, with safety violations first.
+    /// The findings, with safety violations first and accepted ones last.
     pub anomalies: Vec<AnomalyCount>,
+    /// The accepted findings that no run had.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub not_found: Vec<AcceptedFinding>,
     /// The result for each combination of program and options, excluding self-checks.
     pub cells: Vec<CellResult>,
     /// The self-checks: known-bad programs that must fail and known-good programs that must pass.
@@ -94,6 +98,7 @@ impl CampaignDocument {
         }
         if verdict == Verdict::Valid {
             summary += &describe_excluded_faults(&cells);
+            summary += &describe_earlier_entries(&cells);
         }
 
         let failures = cells.iter().map(|result| (&result.cell, &result.failures));
@@ -110,9 +115,38 @@ impl CampaignDocument {
                 .map(|(_, run)| run.coverage)
                 .sum(),
             anomalies: AnomalyCount::from_cells(failures),
+            not_found: find_unused_entries(&manifest.accepted, &cells),
             cells,
             controls,
         }
+    }
+
+    /// Returns the sentences that say what the self-checks have shown, if there are any. Those
+    /// with another workload show nothing about the checks of a tested one.
+    #[must_use]
+    pub fn describe_controls(&self) -> Option<String> {
+        const MAX_LISTED: usize = 3;
+
+        let tested = BTreeSet::from_iter(self.cells.iter().map(|result| &result.cell.workload));
+        let checked = BTreeSet::from_iter(self.controls.iter().map(|control| &control.workload));
+        let controls = self.controls.iter();
+        let relevant = controls.filter(|control| tested.contains(&control.workload));
+
+        let mut sentences = Vec::new();
+        let total = relevant.clone().count();
+        if total > 0 {
+            let passed = relevant
+                .filter(|control| control.behaves == Some(true))
+                .count();
+            sentences.push(format!("{passed} of {total} self-checks passed."));
+        }
+        let unchecked = &tested - &checked;
+        if !unchecked.is_empty() {
+            let names = unchecked.into_iter().cloned();
+            let list = format_truncated_list(names, MAX_LISTED);
+            sentences.push(format!("No self-check covers {list}."));
+        }
+        (!checked.is_empty()).then(|| sentences.join(" "))
     }
 }
 
@@ -143,6 +177,29 @@ impl StoredVerdicts {
         for (cell, stored) in document.cells.iter_mut().zip(self.cells) {
             cell.verdict = stored.verdict;
         }
+    }
+}
+
+/// Computes [`CampaignDocument::not_found`].
+fn find_unused_entries(accepted: &[AcceptedFinding], cells: &[CellResult]) -> Vec<AcceptedFinding> {
+    let mut unused = accepted.to_vec();
+    for failure in cells.iter().flat_map(|result| &result.failures) {
+        unused.retain(|entry| failure.accepted.as_ref() != Some(entry));
+    }
+    unused
+}
+
+/// Returns a sentence with a leading space if the verdict relies on entries of the table of roles
+/// and faults that only earlier campaigns have tested.
+fn describe_earlier_entries(cells: &[CellResult]) -> String {
+    let rows = cells.iter().flat_map(|result| &result.fault_table);
+    let entries = rows.flat_map(|row| row.results.values());
+    match entries.filter_map(|entry| entry.earlier.as_ref()).min() {
+        Some(oldest) => format!(
+            " The entries with a date were tested by earlier campaigns, since {}.",
+            oldest.day()
+        ),
+        None => String::new(),
     }
 }
 
@@ -178,6 +235,10 @@ fn describe_run_counts(records: &Records, cells: &[CellResult]) -> String {
     }
 
     let mut text = format!("{failed} of {runs} runs failed");
+    let known: usize = cells.iter().map(|cell| cell.known).sum();
+    if known > 0 {
+        text += &format!(", {known} with known findings");
+    }
     if undecided > untested {
         text += &format!(", {} inconclusive", undecided - untested);
     }
@@ -233,7 +294,7 @@ fn incomplete_reason(
     } else if records.runs.values().any(|run| run.machine_failed) {
         Some("Some runs could not finish. To repeat them, resume with --out DIR.".to_owned())
     } else if has_undecided_control || cells.iter().any(lacks_runs) {
-        let reason = if cells.iter().any(|cell| cell.invalid > 0) {
+        let reason = if cells.iter().any(|cell| cell.invalid > cell.known) {
             "Not all planned runs were done, which is expected with --fail-fast."
         } else {
             "Some runs are missing."

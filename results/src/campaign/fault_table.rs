@@ -8,12 +8,15 @@ use serde::{Deserialize, Serialize};
 use workloads::campaign::{Injection, Pattern};
 
 use super::anomalies::{Category, CellFailure};
+use super::memory::CellMemory;
+use super::records::Origin;
 use super::run_record::RunRecord;
 
 /// The role in the rows of harsh, aimed and combined runs.
 const ANY_ROLE: &str = "any";
 
-/// The outcome of an injection. A later variant outranks an earlier one.
+/// The outcome of an injection.
+// A higher number outranks a lower one. In the published schema, new variants must come last.
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
@@ -21,22 +24,27 @@ const ANY_ROLE: &str = "any";
 pub enum InjectionOutcome {
     /// No run has tested it.
     #[default]
-    NotTried,
+    NotTried = 0,
     /// The run passed.
-    Passed,
+    Passed = 1,
     /// The run passed, but took long to recover.
-    RecoveredLate,
+    RecoveredLate = 2,
     /// The run reached no verdict.
-    Unknown,
+    Unknown = 4,
     /// A test got an error while its server was down.
-    OutageError,
+    OutageError = 5,
     /// The run failed in any other way.
-    Failed,
+    Failed = 6,
+    /// The run failed with an accepted finding.
+    Known = 3,
 }
 
 impl InjectionOutcome {
-    fn of_run(run: &RunRecord) -> Self {
+    fn of_run(run: &RunRecord, failures: &[CellFailure]) -> Self {
+        let is_known =
+            find_failure(run, failures).is_some_and(|failure| failure.accepted.is_some());
         match run.verdict {
+            Verdict::Invalid if is_known => Self::Known,
             Verdict::Valid if run.late_s.is_some() => Self::RecoveredLate,
             Verdict::Valid => Self::Passed,
             Verdict::Unknown if run.untested => Self::NotTried,
@@ -55,7 +63,9 @@ impl InjectionOutcome {
         match self {
             Self::NotTried => None,
             Self::Passed => Some(Verdict::Valid),
-            Self::RecoveredLate | Self::Unknown | Self::OutageError => Some(Verdict::Unknown),
+            Self::RecoveredLate | Self::Known | Self::Unknown | Self::OutageError => {
+                Some(Verdict::Unknown)
+            }
             Self::Failed => Some(Verdict::Invalid),
         }
     }
@@ -74,11 +84,37 @@ pub struct InjectionResult {
     pub id: String,
     /// The seconds after which that run recovered, if it was late.
     pub late_s: Option<u64>,
+    /// The campaign that has done those runs, if it was an earlier one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub earlier: Option<Origin>,
 }
 
 impl InjectionResult {
-    fn add(&mut self, run: &RunRecord) {
-        let outcome = InjectionOutcome::of_run(run);
+    /// Returns the result of each injection among the runs of a cell.
+    pub(super) fn from_runs<'a>(
+        runs: &[&'a RunRecord],
+        failures: &[CellFailure],
+    ) -> BTreeMap<&'a Injection, Self> {
+        let mut results = BTreeMap::<_, Self>::new();
+        for run in runs {
+            if let Some(injection) = &run.injection {
+                results.entry(injection).or_default().add(run, failures);
+            }
+        }
+        results
+    }
+
+    /// Returns the result as later campaigns show it. They do not have its run.
+    pub(super) fn for_later(self, origin: &Origin) -> Self {
+        Self {
+            id: String::new(),
+            earlier: Some(origin.clone()),
+            ..self
+        }
+    }
+
+    fn add(&mut self, run: &RunRecord, failures: &[CellFailure]) {
+        let outcome = InjectionOutcome::of_run(run, failures);
         if outcome == InjectionOutcome::NotTried {
             return;
         }
@@ -90,6 +126,7 @@ impl InjectionResult {
                 runs: self.runs,
                 id: run.id.clone(),
                 late_s: run.late_s,
+                earlier: None,
             };
         } else if outcome == self.outcome {
             self.count += 1;
@@ -98,12 +135,20 @@ impl InjectionResult {
 
     /// Returns the text of its table cell.
     pub(crate) fn label(&self) -> String {
+        match &self.earlier {
+            Some(origin) => format!("{} ({})", self.describe_outcome(), origin.day()),
+            None => self.describe_outcome(),
+        }
+    }
+
+    fn describe_outcome(&self) -> String {
         let word = match self.outcome {
             InjectionOutcome::NotTried => return "not tried".to_owned(),
             InjectionOutcome::RecoveredLate => {
                 return format!("late: {} s", self.late_s.unwrap_or_default());
             }
             InjectionOutcome::Passed => "passed",
+            InjectionOutcome::Known => "known",
             InjectionOutcome::Unknown => "unknown",
             InjectionOutcome::OutageError => "error",
             InjectionOutcome::Failed => "failed",
@@ -129,18 +174,20 @@ impl FaultRow {
         planned: &[Injection],
         runs: &[&RunRecord],
         failures: &[CellFailure],
+        earlier: Option<&CellMemory>,
     ) -> Vec<Self> {
         if planned.is_empty() {
             return Vec::new();
         }
 
-        let mut results: BTreeMap<&Injection, InjectionResult> = planned
-            .iter()
-            .map(|injection| (injection, InjectionResult::default()))
-            .collect();
-        for run in runs {
-            if let Some(injection) = &run.injection {
-                results.entry(injection).or_default().add(run);
+        let mut results = InjectionResult::from_runs(runs, failures);
+        let remembered = earlier.map_or(&[][..], |known| &known.table);
+        for injection in planned {
+            let result = results.entry(injection).or_default();
+            if result.outcome == InjectionOutcome::NotTried
+                && let Some((_, entry)) = remembered.iter().find(|(other, _)| other == injection)
+            {
+                result.clone_from(entry);
             }
         }
 
@@ -171,12 +218,13 @@ impl FaultRow {
     fn for_combined_runs(runs: &[&RunRecord], failures: &[CellFailure]) -> Vec<Self> {
         let mut results = BTreeMap::<String, InjectionResult>::new();
         for run in runs.iter().filter(|run| run.injection.is_none()) {
-            let name = match find_needed_faults(run, failures) {
+            let name = match find_failure(run, failures).map(|failure| &failure.finding.faults[..])
+            {
                 None => "combined".to_owned(),
                 Some([]) => "none".to_owned(),
                 Some(faults) => faults.join(" + "),
             };
-            results.entry(name).or_default().add(run);
+            results.entry(name).or_default().add(run, failures);
         }
 
         let to_row = |(fault, result)| Self {
@@ -193,20 +241,9 @@ impl FaultRow {
     }
 }
 
-/// Returns the fewest faults of a failed run that are known to cause its finding.
-fn find_needed_faults<'a>(run: &'a RunRecord, failures: &'a [CellFailure]) -> Option<&'a [String]> {
-    if run.verdict != Verdict::Invalid {
-        return None;
-    }
-
-    let has_finding = |failure: &&CellFailure| {
-        failure.key == run.symptom || failure.consequences.contains_key(&run.symptom)
-    };
-    let triggers = failures
-        .iter()
-        .filter(has_finding)
-        .flat_map(|failure| &failure.triggers);
-    let mut known = triggers.map(|trigger| &trigger.faults);
-    let needed = known.find(|faults| faults.iter().all(|fault| run.faults.contains(fault)));
-    Some(needed.unwrap_or(&run.faults))
+/// Returns the finding under which a failed run counts.
+fn find_failure<'a>(run: &RunRecord, failures: &'a [CellFailure]) -> Option<&'a CellFailure> {
+    failures.iter().find(|failure| {
+        failure.is_conclusive() && failure.numbers.binary_search(&run.number).is_ok()
+    })
 }

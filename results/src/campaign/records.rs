@@ -9,8 +9,10 @@ use checker::Verdict;
 use checker::formatting::format_truncated_list;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use workloads::campaign::Injection;
+use workloads::campaign::{AcceptedFinding, Injection};
+use workloads::random::Seed;
 
+use super::memory::{CellMemory, Memory};
 use super::run_record::RunRecord;
 use crate::run_dir::names::RECORDS_FILE;
 
@@ -34,6 +36,21 @@ pub struct Manifest {
     pub cells: Vec<Cell>,
     /// The entries of the table of roles and faults, for each cell.
     pub injections: Vec<Vec<Injection>>,
+    /// The seed of the first run of each cell.
+    #[serde(default = "default_seed")]
+    pub seed: Seed,
+    /// The findings that the user has accepted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub accepted: Vec<AcceptedFinding>,
+    /// The path of the file that lists them, or would list them.
+    #[serde(default)]
+    pub accepted_file: String,
+    /// The state in which the previous campaign has left this one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub memory: Option<Memory>,
+    /// The plan hashes of the earlier failures that this campaign runs again.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub retests: BTreeSet<String>,
     /// The shard that this directory holds. After a merge, this is the whole campaign.
     pub shard: Shard,
     /// The shards that have finished.
@@ -41,6 +58,12 @@ pub struct Manifest {
     /// The time and the commit at which the campaign started.
     #[serde(flatten)]
     pub origin: Origin,
+}
+
+/// Returns the seed of a campaign that was started without `--seed`.
+#[must_use]
+pub fn default_seed() -> Seed {
+    Seed(1)
 }
 
 /// The real time for which one command of a campaign runs.
@@ -53,12 +76,24 @@ pub struct TimeBudget {
 }
 
 /// The time and the version of the code at which a campaign started. Orders by time.
-#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 pub struct Origin {
     /// The time in UTC, as `2026-01-31T23:59:59.999Z`.
     pub date: String,
     /// The git commit of the directory that contains the campaign file, if there is one.
     pub commit: Option<String>,
+}
+
+impl Origin {
+    /// Returns the date without the time, as in `2026-01-31`.
+    pub(super) fn day(&self) -> String {
+        match self.date.parse::<jiff::Timestamp>() {
+            Ok(time) => time.strftime("%F").to_string(),
+            Err(_) => "earlier".to_owned(),
+        }
+    }
 }
 
 impl fmt::Display for Origin {
@@ -215,6 +250,28 @@ pub(super) struct TooManyRunsError {
 }
 
 impl Manifest {
+    /// Returns the accepted findings that apply to a cell.
+    #[must_use]
+    pub fn accepted_in(&self, cell: &Cell) -> Vec<AcceptedFinding> {
+        let mut accepted = self.accepted.clone();
+        accepted.retain(|entry| {
+            cell.control.is_none() && entry.applies_to(&cell.program, &cell.workload)
+        });
+        accepted
+    }
+
+    /// Returns the entries of a cell's table of roles and faults, in the order of their runs.
+    pub(super) fn planned_injections(&self, cell: usize) -> &[Injection] {
+        self.injections.get(cell).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns what earlier campaigns have shown about a cell, unless its options have changed.
+    #[must_use]
+    pub fn memory_of(&self, cell: &Cell) -> Option<&CellMemory> {
+        let known = self.memory.as_ref()?.find(cell)?;
+        (known.options_hash == cell.options_hash).then_some(known)
+    }
+
     /// Returns the shards that have not finished. If the finished shards come from different
     /// splits, such as `1/2` and `1/8`, uses the split with the fewest missing shards.
     #[must_use]
@@ -335,7 +392,10 @@ impl Records {
     /// associative, commutative and idempotent. It takes `O(n log n)` time for n records.
     #[must_use]
     pub fn merge(mut self, other: Self) -> Option<Self> {
-        if self.manifest.plan_hash != other.manifest.plan_hash {
+        if self.manifest.plan_hash != other.manifest.plan_hash
+            || self.manifest.seed != other.manifest.seed
+            || self.manifest.memory != other.manifest.memory
+        {
             return None;
         }
         self.manifest.shard = Shard::WHOLE;

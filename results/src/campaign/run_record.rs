@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 
 use checker::Verdict;
 use serde::{Deserialize, Serialize};
-use workloads::campaign::Injection;
+use workloads::campaign::{AcceptedFinding, Injection};
 
+use super::anomalies::Category;
+use super::causes::Diagnosis;
 use super::coverage::Coverage;
-use super::triggers::Diagnosis;
+use super::finding::Finding;
 use crate::document::{FindingKey, as_pairs};
 
 /// The result of one campaign run.
@@ -28,8 +30,14 @@ pub struct RunRecord {
     /// [`RunBasis`]: workloads::campaign::RunBasis
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub basis: Option<String>,
+    /// The number under which an earlier campaign has drawn the run, if it now has another.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub drawn_as: Option<u32>,
     /// The faults that were enabled.
     pub faults: Vec<String>,
+    /// Those that took effect, unless that holds for all of them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub effective_faults: Option<Vec<String>>,
     /// The verdict of the run.
     pub verdict: Verdict,
     /// Whether the run failed but did not fail again when it was retried.
@@ -86,6 +94,36 @@ impl RunRecord {
     #[must_use]
     pub fn outranks(&self, other: &Self) -> bool {
         (!self.machine_failed, self.verdict, self) > (!other.machine_failed, other.verdict, other)
+    }
+
+    /// Returns the faults that took effect.
+    #[must_use]
+    pub fn effective_faults(&self) -> &[String] {
+        self.effective_faults.as_ref().unwrap_or(&self.faults)
+    }
+
+    /// Returns the symptom, as far as it identifies a finding.
+    pub(super) fn finding_key(&self) -> FindingKey {
+        // An outage hits whichever line happens to run.
+        if Category::new(self.verdict, &self.symptom.kind) == Category::Outage {
+            return FindingKey::from_kind(&self.symptom.kind);
+        }
+        self.symptom.clone()
+    }
+
+    /// Returns the finding of a failed run, as far as the run itself shows it.
+    pub(super) fn finding(&self) -> Finding {
+        let diagnosis = self.diagnosis.as_ref();
+        let faults = diagnosis.map_or(&self.faults, |diagnosis| &diagnosis.faults);
+        Finding::new(self.finding_key(), faults)
+    }
+
+    /// Returns whether the run has failed in a way that none of the `accepted` findings can cover.
+    #[must_use]
+    pub fn has_new_failure(&self, accepted: &[AcceptedFinding]) -> bool {
+        let finding = self.finding();
+        let may_cover = |entry| Finding::from(entry).may_cover(&finding);
+        self.verdict == Verdict::Invalid && !accepted.iter().any(may_cover)
     }
 
     /// Returns the summary of the symptom.

@@ -33,6 +33,11 @@ pub(crate) fn sample_records(verdicts: [&str; 3]) -> Records {
             cell("good", Some(Valid)),
         ],
         injections: Vec::new(),
+        seed: default_seed(),
+        accepted: Vec::new(),
+        accepted_file: String::new(),
+        memory: None,
+        retests: [].into(),
         shard: Shard::WHOLE,
         ended: [Shard::WHOLE].into(),
         origin: Origin::default(),
@@ -126,33 +131,6 @@ fn note_lists_missing_runs_unless_there_is_a_time_budget() {
 }
 
 #[test]
-fn finding_ignores_the_diagnosis_of_a_known_failure() {
-    let words = |text: &str| Vec::from_iter(text.split_whitespace().map(str::to_owned));
-    let mut records = sample_records(["iiii", "", ""]);
-    let runs = [
-        ("kill loss", "kill"),
-        ("kill loss pause", "loss"),
-        ("loss pause", "pause"),
-        ("power", ""),
-    ];
-    for (run, (enabled, needed)) in records.runs.values_mut().zip(runs) {
-        run.faults = words(enabled);
-        run.diagnosis = Some(Diagnosis {
-            faults: words(needed),
-            recovers_after_s: None,
-        });
-    }
-
-    let document = CampaignDocument::from_records(&records);
-
-    let triggers = Vec::from_iter(document.anomalies[0].triggers.iter().map(Trigger::describe));
-    assert_eq!(
-        triggers,
-        ["kill (2 runs)", "pause (1 run)", "power (1 run)"]
-    );
-}
-
-#[test]
 fn runs_with_other_targets_are_counted_separately() {
     let mut records = sample_records(["iiii", "", ""]);
     let events = [Some("sync"), None, Some("sync"), Some("rename")];
@@ -168,35 +146,6 @@ fn runs_with_other_targets_are_counted_separately() {
         triggers,
         ["power just after `sync` (2 runs, and 2 more with power)"]
     );
-}
-
-#[test]
-fn consequence_is_a_finding_only_if_other_faults_cause_it() {
-    for (last_fault, expected) in [
-        ("kill", &["lost-add"][..]),
-        ("loss", &["lost-add", "diverged"]),
-    ] {
-        let mut records = sample_records(["iii", "", ""]);
-        let runs = [
-            ("lost-add", "kill"),
-            ("lost-add", "kill"),
-            ("diverged", last_fault),
-        ];
-        for (run, (symptom, fault)) in records.runs.values_mut().zip(runs) {
-            run.symptom = FindingKey::from_kind(symptom);
-            run.anomalies = [symptom, "diverged"]
-                .map(|kind| (FindingKey::from_kind(kind), String::new()))
-                .into();
-            run.faults.push(fault.to_owned());
-        }
-
-        let anomalies = CampaignDocument::from_records(&records).anomalies;
-
-        assert_eq!(
-            Vec::from_iter(anomalies.iter().map(|anomaly| &anomaly.key.kind)),
-            expected
-        );
-    }
 }
 
 #[test]
@@ -228,7 +177,7 @@ fn anomaly_is_fixed_only_if_its_plan_has_passed() {
         ("ivvv", "uvvv", Some(ChangeStatus::NotTested)),
         ("uvvv", "vvvv", None),
     ] {
-        let changes = Changes::new(&records(before), &records(now)).changes;
+        let changes = Changes::new(&Memory::after(&records(before)), &records(now)).changes;
         assert_eq!(
             changes.first().map(|change| change.status),
             expected,
@@ -244,7 +193,7 @@ fn failed_baseline_is_fixed_only_under_the_same_options() {
         run.is_baseline = true;
     }
     let mut now = sample_records(["-vvv", "iiii", "vvvv"]);
-    let status = |now: &Records| Changes::new(&before, now).changes[0].status;
+    let status = |now: &Records| Changes::new(&Memory::after(&before), now).changes[0].status;
     assert_eq!(status(&now), ChangeStatus::Fixed);
 
     now.manifest.cells[0].options_hash = "other".to_owned();

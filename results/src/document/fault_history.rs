@@ -1,8 +1,11 @@
 //! The faults that came before a failure.
 
 use checker::formatting::format_list;
+use checker::report::Anomaly;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+use super::Evidence;
 
 /// The faults before the first anomaly, and what reruns have shown about them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -41,6 +44,26 @@ pub struct PastFault {
 }
 
 impl FaultHistory {
+    /// Returns the faults, the most likely cause of `anomaly` first: those that changed stored
+    /// data, and then by their distance from its operations, or else from the failure.
+    #[must_use]
+    pub fn by_suspicion(&self, anomaly: &Anomaly, evidence: &Evidence) -> Vec<&PastFault> {
+        let ops = anomaly.ops.iter().filter_map(|index| evidence.op(*index));
+        // The final reads only reveal the damage.
+        let times = Vec::from_iter(ops.filter(|op| !op.is_final).map(|op| op.time));
+        let distance_ns = |fault: &PastFault| {
+            let end = fault.end.unwrap_or(u64::MAX).max(fault.time);
+            let distances = times
+                .iter()
+                .map(|&time| time.abs_diff(time.clamp(fault.time, end)));
+            distances.min().unwrap_or(u64::MAX - fault.time)
+        };
+
+        let mut faults = Vec::from_iter(&self.listed);
+        faults.sort_by_key(|fault| (!fault.changes_data, distance_ns(fault)));
+        faults
+    }
+
     /// States what reruns have shown, if there were any.
     #[must_use]
     pub fn describe_reruns(&self) -> String {

@@ -448,11 +448,8 @@ fn describe_campaign(batch: &mut IndexedBatch, campaign: CampaignDocument, recor
     batch.commit.clone_from(&manifest.origin.commit);
 
     batch.counts = count_verdicts(records.non_control_runs().map(|(_, run)| run.verdict));
-    batch.anomalies = campaign
-        .anomalies
-        .into_iter()
-        .map(|anomaly| anomaly.key.kind)
-        .collect();
+    let findings = campaign.anomalies.iter().map(|anomaly| &anomaly.finding);
+    batch.anomalies = findings.map(ToString::to_string).collect();
     batch.verdict = Some(campaign.verdict);
     batch.summary = campaign.summary;
     batch.name = campaign.name;

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 
 use checker::Verdict;
 
-use super::Timing;
 use super::plan::{MatrixCell, ProgramSpec};
+use super::{Guidance, Timing};
 use crate::loader::registry::workload_by_name;
 use crate::loader::scenarios::{resolve_scenario, resolve_workload};
 use crate::options::RunOptions;
@@ -67,8 +67,8 @@ impl MatrixCell {
 /// Returns the default control for runs with the `given` options. A control is a built-in program
 /// that must reach the `expected` verdict.
 ///
-/// A workload without a reference node falls back to `echo`, which still shows that correct and
-/// buggy programs are distinguished on this machine.
+/// A workload without a reference node falls back to `echo`, which shows only that programs run
+/// and can fail on this machine.
 fn default_control(given: &RunOptions, expected: Verdict) -> Option<MatrixCell> {
     let echo = &RunOptions {
         node_count: 1,
@@ -90,6 +90,8 @@ fn default_control(given: &RunOptions, expected: Verdict) -> Option<MatrixCell> 
         options.node_count = options.node_count.max(bug.node_count);
     }
 
+    // Every run of these nodes has the same verdict.
+    let is_fallback = options == *echo;
     Some(MatrixCell {
         program: reference_program(&bug.node, must_fail.then_some(&bug.name)),
         options,
@@ -99,8 +101,11 @@ fn default_control(given: &RunOptions, expected: Verdict) -> Option<MatrixCell> 
         fixed_options: None,
         timing: Timing::default(),
         profile: None,
+        guidance: Guidance::default(),
         has_own_recovery: false,
-        planned_runs: if must_fail {
+        planned_runs: if is_fallback {
+            1
+        } else if must_fail {
             KNOWN_BAD_RUNS
         } else {
             KNOWN_GOOD_RUNS

@@ -11,7 +11,7 @@ use toml::Table;
 use super::controls::{add_controls, reference_bugs, reference_program};
 use super::matrix::{RunMatrix, Variant, label_variants, reject_ignored_options};
 use super::plan::{Campaign, MatrixCell, ProgramSpec};
-use super::{Timing, swarm};
+use super::{Guidance, Timing, swarm};
 use crate::loader::registry::{canonical_workload_name, workload_by_name};
 use crate::loader::scenarios::{ScenarioResolver, resolve_scenario, scenario_of};
 use crate::options::duration::Minutes;
@@ -46,7 +46,7 @@ struct CampaignSection {
     /// Number of seeds for each combination of program and options.
     #[schemars(range(min = 1, max = MAX_RUNS))]
     seeds: Option<u32>,
-    /// Time budget in minutes. No new run starts after it expires.
+    /// Time budget in minutes. Only the runs that are expected to fit into it start.
     #[serde(default, rename = "time_budget", with = "Minutes::<Option<f64>>")]
     #[schemars(range(min = MIN_POSITIVE, max = 1_000_000))]
     minutes: Option<f64>,
@@ -324,6 +324,7 @@ impl CampaignSection {
             fixed_options: variant.fixed_options.clone(),
             timing: Timing::default(),
             profile: None,
+            guidance: Guidance::default(),
             has_own_recovery: variant.has_own_recovery,
             control,
             swarm_testing: self.swarm.unwrap_or(true),

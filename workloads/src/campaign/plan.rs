@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::search::{Draw, Search};
-use super::{Injection, Profile, Timing, swarm};
+use super::{Guidance, Injection, Profile, Timing, swarm};
 use crate::fault::Fault;
 use crate::loader::scenarios::resolve_scenario;
 use crate::options::RunOptions;
@@ -79,6 +79,8 @@ pub struct MatrixCell {
     pub timing: Timing,
     /// The events and timeouts at which faults are aimed, once they have been measured.
     pub profile: Option<Profile>,
+    /// The results of earlier campaigns, and the accepted findings.
+    pub guidance: Guidance,
     /// Number of runs.
     pub planned_runs: u32,
 }
@@ -89,6 +91,8 @@ pub struct RunBasis {
     seed: Seed,
     timing: Timing,
     profile: Option<Profile>,
+    #[serde(default, skip_serializing_if = "Guidance::is_empty")]
+    guidance: Guidance,
 }
 
 /// The parameters of one run in a campaign.
@@ -218,6 +222,7 @@ impl MatrixCell {
                 seed: first_seed,
                 timing: self.timing,
                 profile: self.profile.clone(),
+                guidance: self.guidance.clone(),
             },
         }
     }
@@ -275,11 +280,24 @@ impl Campaign {
     #[must_use]
     pub fn plan_run(&self, cell: usize, number: u32) -> PlannedRun {
         let cell = &self.cells[cell];
-        let seed = self.seed.nth(number.into());
-        if let Some(search) = Search::new(cell, self.seed) {
-            return cell.to_run(self.seed, number, search.draw(number));
+        let run = cell.to_run(self.seed, number, self.draw(cell, number));
+
+        // The table of roles and faults must be complete, whatever is accepted.
+        let is_untested = |injection| !cell.guidance.tested.contains(injection);
+        if run.is_first && run.injection.as_ref().is_some_and(is_untested) {
+            return run;
         }
-        let mut options = cell.draw_options(seed);
+        match cell.avoiding_accepted(run.seed, &run.faults()) {
+            Some(other) => cell.to_run(self.seed, number, self.draw(&other, number)),
+            None => run,
+        }
+    }
+
+    fn draw(&self, cell: &MatrixCell, number: u32) -> Draw {
+        if let Some(search) = Search::new(cell, self.seed) {
+            return search.draw(number);
+        }
+        let mut options = cell.draw_options(self.seed.nth(number.into()));
 
         // The last run also gets the faults that no run has drawn.
         let is_last = number + 1 == cell.planned_runs;
@@ -290,8 +308,7 @@ impl Campaign {
                 }
             }
         }
-
-        cell.to_run(self.seed, number, options.into())
+        options.into()
     }
 
     /// Like [`Self::plan_run`], but with the seed and the measurements of an earlier campaign.
@@ -303,6 +320,7 @@ impl Campaign {
             cells: vec![MatrixCell {
                 timing: basis.timing,
                 profile: basis.profile.clone(),
+                guidance: basis.guidance.clone(),
                 ..self.cells[cell].clone()
             }],
             ..*self

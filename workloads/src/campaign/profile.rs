@@ -22,6 +22,9 @@ const LOAD_TIME_SLICES: f64 = 1_000_000.0;
 /// a cluster may need that time again.
 const WORK_PER_WARM_UP: f64 = 5.0;
 
+/// The number of files in a directory that are told apart. With more, a fault follows any of them.
+const MAX_NAMES_PER_DIRECTORY: usize = 8;
+
 const MAX_LISTED_TIMEOUTS: usize = 6;
 
 /// The observations of one run. They do not depend on the speed of the machine, so all shards of
@@ -55,6 +58,27 @@ pub struct Profile {
 }
 
 impl Profile {
+    /// Sets `event_counts`. If one operation hits many names in a directory, they are probably
+    /// random. Their common start, which matches all of them, then takes their place.
+    pub fn set_events(&mut self, counts: &BTreeMap<String, u64>) {
+        let mut by_directory: BTreeMap<&str, Vec<&String>> = BTreeMap::new();
+        for name in counts.keys() {
+            by_directory
+                .entry(up_to_file_name(name))
+                .or_default()
+                .push(name);
+        }
+
+        self.event_counts.clear();
+        for (start, names) in by_directory {
+            for &name in &names {
+                let is_merged = names.len() > MAX_NAMES_PER_DIRECTORY;
+                let kind = if is_merged { start } else { name };
+                *self.event_counts.entry(kind.to_owned()).or_default() += counts[name];
+            }
+        }
+    }
+
     /// Returns the time that the work takes in a run that plans `fault`.
     pub(super) fn work_s_with(&self, fault: Fault) -> f64 {
         if fault == Fault::Power || fault.is_disk_fault() {
@@ -97,6 +121,15 @@ impl Profile {
     }
 }
 
+/// Returns the start of an event's name, such as `redis: rename data/` or `redis: sync `.
+fn up_to_file_name(event: &str) -> &str {
+    let after_verb = event.match_indices(' ').nth(1).map(|(index, _)| index);
+    match event.rfind('/').or(after_verb) {
+        Some(index) => &event[..=index],
+        None => event,
+    }
+}
+
 impl fmt::Display for Profile {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let work_s = self.fast_work_s.unwrap_or(self.work_s);
@@ -114,5 +147,30 @@ impl fmt::Display for Profile {
             write!(f, ". Note: {note}")?;
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn random_names_make_one_kind_of_event() {
+        let mut counts = BTreeMap::from([("db: rename state".to_owned(), 1)]);
+        for letter in 'a'..='z' {
+            counts.insert(format!("db: rename parts/x{letter}"), 1);
+            counts.insert(format!("db: sync y{letter}"), 2);
+        }
+        let mut profile = Profile::default();
+
+        profile.set_events(&counts);
+
+        let expected = [
+            ("db: rename parts/", 26),
+            ("db: rename state", 1),
+            ("db: sync ", 52),
+        ];
+        let expected = expected.map(|(name, count)| (name.to_owned(), count));
+        assert_eq!(profile.event_counts, expected.into());
     }
 }

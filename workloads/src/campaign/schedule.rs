@@ -3,7 +3,7 @@
 //! Controls run first. After that, all programs get an equal share of time, so a slow program does
 //! not starve the others. Within a program, cells that are more likely to fail get more runs.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::plan::Campaign;
 
@@ -45,12 +45,12 @@ impl CellQueue {
 }
 
 impl CampaignScheduler {
-    /// Schedules the runs for which `is_due(cell, run)` is true. Cells for which `is_suspect` is
-    /// true, typically because they failed last time, start with a higher priority.
+    /// Schedules the runs for which `is_due(cell, run)` is true. The `retests`, which have failed
+    /// before, come first and give their cells a higher priority. They may have any number.
     pub fn new(
         campaign: &Campaign,
         is_due: impl Fn(usize, u32) -> bool,
-        is_suspect: impl Fn(usize) -> bool,
+        retests: &BTreeSet<(usize, u32)>,
     ) -> Self {
         let mut groups = vec![FairShareGroup::default()];
         let mut group_of_program = BTreeMap::new();
@@ -67,7 +67,12 @@ impl CampaignScheduler {
                 groups.push(FairShareGroup::default());
             }
 
-            let remaining: VecDeque<u32> = (0..cell.planned_runs)
+            let first = retests.range((index, 0)..(index + 1, 0));
+            let is_suspect = first.clone().next().is_some();
+            let others = (0..cell.planned_runs).filter(|run| !retests.contains(&(index, *run)));
+            let remaining: VecDeque<u32> = first
+                .map(|(_, number)| *number)
+                .chain(others)
                 .filter(|number| is_due(index, *number))
                 .collect();
             if !remaining.is_empty() {
@@ -77,19 +82,19 @@ impl CampaignScheduler {
                 group,
                 remaining,
                 started: 0,
-                failed: is_suspect(index).into(),
+                failed: is_suspect.into(),
             });
         }
         Self { groups, queues }
     }
 
-    /// Makes a run the next one of its cell, if it is due.
-    pub fn prioritize(&mut self, cell: usize, number: u32) {
-        let remaining = &mut self.queues[cell].remaining;
-        if let Some(position) = remaining.iter().position(|due| *due == number) {
-            remaining.remove(position);
-            remaining.push_front(number);
-        }
+    /// Drops the remaining runs of a cell.
+    pub fn close(&mut self, cell: usize) {
+        let queue = &mut self.queues[cell];
+        queue.remaining.clear();
+        self.groups[queue.group]
+            .cells
+            .retain(|other| *other != cell);
     }
 
     /// Returns the number of runs that have not been started.

@@ -6,6 +6,7 @@ use std::sync::OnceLock;
 use proptest::prelude::*;
 
 use super::*;
+use crate::fault::Fault;
 use crate::options::NemesisTarget;
 use crate::random::Seed;
 use crate::scenario::{FaultEnd, FaultStart};
@@ -70,7 +71,7 @@ fn runs_are_independent_and_cover_fault_subsets() {
 #[test]
 fn shares_time_fairly_and_favors_failing_cells() {
     let campaign = parse("time_budget = 1", RUN).expect("a campaign");
-    let mut schedule = CampaignScheduler::new(&campaign, |cell, _| cell < 4, |_| false);
+    let mut schedule = CampaignScheduler::new(&campaign, |cell, _| cell < 4, &BTreeSet::new());
 
     // Cells 0 and 1 belong to a fast program, and cells 2 and 3 to a slow one.
     let mut runs = [0; 4];
@@ -129,7 +130,7 @@ proptest! {
     ) {
         static CAMPAIGN: OnceLock<Campaign> = OnceLock::new();
         let campaign = CAMPAIGN.get_or_init(|| parse("seeds = 3", RUN).expect("a campaign"));
-        let mut schedule = CampaignScheduler::new(campaign, |_, _| true, |_| false);
+        let mut schedule = CampaignScheduler::new(campaign, |_, _| true, &BTreeSet::new());
         let mut done = BTreeSet::new();
         for (has_failed, wall_ms) in results {
             let (cell, number) = schedule.start_next(false).expect("a run");
@@ -150,22 +151,24 @@ fn accepts_workload_alias() {
     assert_eq!(cell.expect("a cell").options.workload, "g-counter");
 }
 
-/// Returns the options of the first runs of a scenario with three events and a timeout of 20 s.
-fn searched_options(keys: &str) -> Vec<RunOptions> {
-    options_for_profile(
-        keys,
-        Profile {
-            event_counts: [("a".into(), 1), ("b".into(), 10), ("c".into(), 1000)].into(),
-            timeouts_s: vec![20],
-            time_slices_per_s: 10.0,
-            has_named_leader: true,
-            work_s: 12.0,
-            ..Profile::default()
-        },
-    )
+/// Returns the profile of a scenario with three events and a timeout of 20 s.
+fn usual_profile() -> Profile {
+    Profile {
+        event_counts: [("a".into(), 1), ("b".into(), 10), ("c".into(), 1000)].into(),
+        timeouts_s: vec![20],
+        time_slices_per_s: 10.0,
+        has_named_leader: true,
+        work_s: 12.0,
+        ..Profile::default()
+    }
 }
 
-fn options_for_profile(keys: &str, profile: Profile) -> Vec<RunOptions> {
+/// Returns the options of the first runs of such a scenario.
+fn searched_options(keys: &str) -> Vec<RunOptions> {
+    options_for_profile(keys, usual_profile())
+}
+
+fn searched_campaign(keys: &str, profile: Profile) -> Campaign {
     let text = format!(
         "campaign = {{ name = 'n', time_budget = 1 }}
         [[run]]
@@ -175,22 +178,29 @@ fn options_for_profile(keys: &str, profile: Profile) -> Vec<RunOptions> {
     );
     let mut campaign = Campaign::parse(&text, Seed(1), &resolve_built_in).expect("a campaign");
     campaign.cells[0].profile = Some(profile);
+    campaign
+}
+
+fn options_for_profile(keys: &str, profile: Profile) -> Vec<RunOptions> {
+    let campaign = searched_campaign(keys, profile);
     (0..180)
         .map(|number| campaign.plan_run(0, number).options)
         .collect()
 }
 
-/// Returns the runs of a search, without the harsh ones.
+/// Returns the runs of a search that belong to the table of roles and faults, or are combined.
 fn simple_options() -> Vec<RunOptions> {
     searched_options("").into_iter().step_by(2).collect()
 }
 
 #[test]
-fn slow_server_gets_an_aimed_fault_within_twelve_runs() {
+fn slow_server_gets_many_aimed_faults_in_its_second_run() {
     let runs = searched_options("");
 
     let aimed = runs[..12].iter().filter(|run| run.nemesis_after.is_some());
-    assert_eq!(aimed.count(), 2);
+    assert_eq!(aimed.count(), 3);
+    let period_s = runs[1].nemesis_interval + runs[1].nemesis_duration.expect("a duration");
+    assert!(runs[1].nemesis_after.is_some() && 4.0 * period_s <= runs[1].time_limit);
 }
 
 #[test]
@@ -212,7 +222,7 @@ fn runs_are_longer_if_the_first_operation_succeeds_late() {
 }
 
 #[test]
-fn every_second_run_on_a_cluster_has_many_long_faults() {
+fn harsh_runs_on_a_cluster_have_many_long_faults() {
     let runs = searched_options("");
 
     let mut op_counts = Vec::new();
@@ -224,14 +234,14 @@ fn every_second_run_on_a_cluster_has_many_long_faults() {
         op_counts.push(options.rate * options.time_limit);
     }
     assert_eq!(op_counts.len(), 90 - 6, "six give way to aimed runs");
-    assert!(op_counts[..4].iter().any(|count| *count > 5000.0));
+    assert!(op_counts.iter().any(|count| *count > 5000.0));
     assert!(op_counts.iter().all(|count| *count < 21_000.0));
 }
 
 #[test]
 fn tries_every_aim_before_repeating_one() {
     // Each of the three events gets a pause, and a kill with three targets.
-    let aims: BTreeSet<_> = simple_options()
+    let aims: BTreeSet<_> = searched_options("")
         .into_iter()
         .filter_map(|options| {
             Some((
@@ -246,33 +256,67 @@ fn tries_every_aim_before_repeating_one() {
     assert_eq!(aims.len(), 12);
 }
 
-#[test]
-fn single_faults_come_first_and_fit_into_their_runs() {
-    // Two processes and the leader are killed and paused, all nodes killed, and a client paused.
-    let single_count = 2 * (3 * 2 + 2);
-    let mut runs = simple_options();
-    // Only the repeated pauses of a client come early.
-    let has_many = |options| resolve_scenario(options).unwrap().faults.len() > 3;
-    let early = runs[..4].iter().position(has_many).unwrap();
-    runs.remove(early);
-
-    let mut lengths = BTreeSet::new();
-    for options in &runs[..single_count] {
-        assert_eq!(options.nemesis, []);
-        let [_own, added] = &resolve_scenario(options).unwrap().faults[..] else {
-            panic!("expected one more fault")
-        };
-        let FaultStart::Seconds(at_s) = &added.start else {
+/// Returns the start and the length of each fault that the campaign has added to the scenario.
+fn added_faults(options: &RunOptions) -> Vec<(f64, f64)> {
+    let mut faults = Vec::new();
+    for added in &resolve_scenario(options).unwrap().faults[1..] {
+        let (FaultStart::Seconds(at_s) | FaultStart::Sync(at_s)) = &added.start else {
             panic!("expected a time")
         };
         let FaultEnd::Seconds(for_s) = &added.end else {
             panic!("expected a duration")
         };
-        assert!(*at_s < 12.0 && at_s + for_s < options.time_limit);
-        lengths.insert(*for_s as u32);
+        faults.push((*at_s, *for_s));
     }
-    assert_eq!(lengths, [1, 40].into());
-    assert!(resolve_scenario(&runs[single_count]).unwrap().faults.len() > 3);
+    faults
+}
+
+#[test]
+fn dense_runs_precede_long_faults_and_all_fit_into_their_runs() {
+    // Two processes and the leader are killed and paused, all nodes killed, and a client paused.
+    let row_count = 3 * 2 + 2;
+    let runs = simple_options();
+
+    for (number, options) in runs[..2 * row_count].iter().enumerate() {
+        let faults = added_faults(options);
+        let (at_s, for_s) = faults[faults.len() - 1];
+        assert_eq!(options.nemesis, []);
+        assert!(at_s < 12.0 && at_s + for_s < options.time_limit);
+        if number < row_count {
+            assert!(faults.len() >= 3 && faults[0].1 <= 1.0, "{faults:?}");
+        } else {
+            assert_eq!((faults.len(), for_s), (1, 40.0));
+        }
+    }
+}
+
+#[test]
+fn table_goes_on_where_earlier_campaigns_have_stopped() {
+    let mut campaign = searched_campaign("", usual_profile());
+    let table = campaign.injections(0);
+
+    campaign.cells[0].guidance.tested = table[..5].to_vec();
+
+    assert_eq!(campaign.injections(0), [&table[5..], &table[..5]].concat());
+    assert_eq!(campaign.plan_run(0, 0).injection.as_ref(), Some(&table[5]));
+}
+
+#[test]
+fn few_runs_have_the_faults_of_an_accepted_finding() {
+    let mut campaign = searched_campaign("", usual_profile());
+    let table = campaign.injections(0);
+    let count_kills = |campaign: &Campaign| {
+        let runs = (0..200).map(|number| campaign.plan_run(0, number));
+        runs.filter(|run| run.faults().contains(&Fault::Kill))
+            .count()
+    };
+    campaign.cells[0].guidance.tested.clone_from(&table);
+    let usual = count_kills(&campaign);
+
+    campaign.cells[0].guidance.accepted = vec![vec![Fault::Kill]];
+
+    let kept = count_kills(&campaign);
+    assert!(kept > 0 && 4 * kept < usual, "{kept} of {usual}");
 }
 
 #[test]

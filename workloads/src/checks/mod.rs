@@ -34,7 +34,7 @@ use crate::timeline::FaultTimeline;
 use crate::workload::CheckKind;
 use crate::workload::scenario::{Layout, Scenario, Transport};
 use coverage::Coverage;
-pub use coverage::{fault_count, has_aimed_fault, leader_change_count};
+pub use coverage::{effective_faults, fault_count, has_aimed_fault, leader_change_count};
 use deadline::RecoveryDeadline;
 use guarantee::GuaranteeMonitor;
 pub(crate) use guarantee::MAX_STEPS;

@@ -10,6 +10,7 @@ mod nemesis;
 mod omitted_ops;
 mod power;
 mod reduce;
+mod revision;
 mod rolling;
 mod round_faults;
 mod rounds;
@@ -59,6 +60,9 @@ pub struct Plan {
     /// The project directory of a scenario.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dir: Option<PathBuf>,
+    /// The file from which `test` or `campaign` has read the scenario. A replay reads it again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scenario_file: Option<PathBuf>,
     /// The seed from which all random choices are derived.
     pub seed: Seed,
     /// Options of the run.
@@ -206,6 +210,7 @@ impl Plan {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             bin,
             dir: None,
+            scenario_file: None,
             seed,
             options,
             layout,
@@ -280,6 +285,7 @@ impl Plan {
         // There is no `..`, so that a new field does not compile without a decision.
         let Self {
             dir,
+            scenario_file,
             options,
             layout,
             bin: _,
@@ -301,7 +307,10 @@ impl Plan {
             version: _,
             auth_tag: _,
         } = self;
-        options.workload_text.is_none() && dir.is_none() && !layout.has_network
+        options.workload_text.is_none()
+            && dir.is_none()
+            && scenario_file.is_none()
+            && !layout.has_network
     }
 
     /// Returns the IDs of the hosts that random faults apply to. These are the nodes, or else the

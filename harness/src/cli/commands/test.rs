@@ -212,6 +212,7 @@ fn run_seeds(
         options: options.clone(),
         location: run_location(&args.program, number, args.seeds),
         verify: args.program.verify,
+        scenario_file: crate::run::plan_file::scenario_file(&options, "".as_ref()),
         harmless_refusals: Vec::new(),
         clock: args.program.time,
     });

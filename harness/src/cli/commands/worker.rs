@@ -13,6 +13,7 @@ use crate::grade::ItemRuns;
 use crate::grade::class::ClassSubmission;
 use crate::grade::worker::{GivenProgram, GradeTask, ShrinkTask, Subject};
 use crate::rerun::Rerun;
+use crate::rerun::replay::regression::RegressionTask;
 use crate::run::RunRequest;
 use crate::workers::{Task, serve_task};
 
@@ -36,6 +37,7 @@ pub(crate) fn run(args: &WorkerArgs, output: &Output) -> Result<Exit, FatalError
         ClassSubmission::KIND => serve_task::<GradeTask<SuiteSelection, ClassSubmission>>,
         ItemRuns::KIND => serve_task::<ItemRuns>,
         ShrinkTask::KIND => serve_task::<ShrinkTask>,
+        RegressionTask::KIND => serve_task::<RegressionTask>,
         Rerun::KIND => serve_task::<Rerun>,
         RunRequest::KIND => serve_task::<RunRequest>,
         kind => return Err(FatalError::usage(format!("unknown kind of task `{kind}`"))),

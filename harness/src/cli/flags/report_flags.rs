@@ -62,6 +62,51 @@ pub(crate) struct ReportFlags {
     github: bool,
 }
 
+/// The reports of a command whose result is only a list of test cases.
+#[derive(Debug, Args)]
+pub(crate) struct CiFlags {
+    /// Write a JUnit XML report.
+    #[arg(long, value_name = "FILE")]
+    junit: Option<PathBuf>,
+
+    /// Print GitHub Actions annotations and append to the step summary.
+    #[arg(long)]
+    github: bool,
+}
+
+impl CiFlags {
+    /// Returns the paths of all requested files.
+    pub(crate) fn files(&self) -> Vec<PathBuf> {
+        Vec::from_iter(self.junit.clone())
+    }
+
+    /// Writes the requested reports.
+    pub(crate) fn write(&self, report: &TestReport, output: &Output) -> Result<(), FatalError> {
+        if self.github {
+            report_to_github(report, Format::Human, output)?;
+        }
+        match &self.junit {
+            Some(file) => write_report(Export::Junit, file, render::report_to_junit(report)?),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Prints the annotations, and appends to the step summary.
+fn report_to_github(
+    report: &TestReport,
+    format: Format,
+    output: &Output,
+) -> Result<(), FatalError> {
+    output.print_ci_commands(&report.to_annotations(), format)?;
+    if let Some(file) = std::env::var_os("GITHUB_STEP_SUMMARY").map(PathBuf::from) {
+        let used_bytes = file.metadata().map_or(0, |metadata| metadata.len());
+        let remaining_bytes = MAX_SUMMARY_BYTES.saturating_sub(used_bytes);
+        append_to_file(&file, &report.to_markdown(remaining_bytes as usize))?;
+    }
+    Ok(())
+}
+
 /// Hides `arg` if it exports points. See [`ReportFlags::refuse_scores`].
 pub(crate) fn hide_score_flag(arg: Arg) -> Arg {
     match arg.get_long() {
@@ -262,12 +307,7 @@ impl ReportFlags {
             &json!({"name": report.name, "verdict": report.verdict, "summary": report.summary}),
         )?;
         if self.github {
-            output.print_ci_commands(&report.to_annotations(), format)?;
-            if let Some(file) = std::env::var_os("GITHUB_STEP_SUMMARY").map(PathBuf::from) {
-                let used_bytes = file.metadata().map_or(0, |metadata| metadata.len());
-                let remaining_bytes = MAX_SUMMARY_BYTES.saturating_sub(used_bytes);
-                append_to_file(&file, &report.to_markdown(remaining_bytes as usize))?;
-            }
+            report_to_github(&report, format, output)?;
         }
         files_result
     }
@@ -318,7 +358,7 @@ pub(crate) fn print_outcome(
             (render::class_report(class, style), class.verdict().into())
         }
         ResultDocument::Campaign(campaign, records) => (
-            render::campaign_report(campaign, &records.manifest.origin, dir, style),
+            render::campaign_report(campaign, &records.manifest, dir, style),
             campaign.verdict.into(),
         ),
     };

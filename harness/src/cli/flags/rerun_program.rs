@@ -163,6 +163,19 @@ impl RerunProgram {
         Ok((self.prepare(plan, program, file, &settings)?, settings))
     }
 
+    /// Returns today's location of the plan's scenario file, if it has one. Its paths are relative
+    /// to `base`.
+    pub(crate) fn scenario_file(&self, plan: &Plan, base: &Path) -> Option<PathBuf> {
+        let file = Path::new(".").join(plan.scenario_file.as_ref()?);
+        if let Some(given) = &self.dir
+            && let Some(recorded) = &plan.dir
+            && let Ok(relative) = file.strip_prefix(Path::new(".").join(recorded))
+        {
+            return Some(given.join(relative));
+        }
+        Some(base.join(file).components().collect())
+    }
+
     /// Applies the flags to the `recorded` program.
     fn select(
         &self,
@@ -310,6 +323,12 @@ fn describe_commands(plan: &Plan, program: &Program, file: &Path) -> Vec<String>
             "the commands, files and settings in {}",
             quote(file)
         ));
+        if let Some(scenario_file) = &plan.scenario_file {
+            lines.push(format!(
+                "or those in {}, if it exists",
+                quote(scenario_file)
+            ));
+        }
         if let Some(dir) = &program.cluster_dir {
             lines.push(format!("on a copy of {}", quote(dir)));
         }

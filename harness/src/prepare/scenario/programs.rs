@@ -163,7 +163,7 @@ impl<'a> Programs<'a> {
         ShippedFiles::write(user, &files, &dir).map(Some)
     }
 
-    /// Returns the program that runs `command` for a process, without its working directory.
+    /// Returns the program that runs `command` for a process. `dir` is only the value of `{dir}`.
     ///
     /// A word that names a `shipped` file refers to that file. Outside the copy of the project, so
     /// does a word that names a file of the project, unless the process runs shipped code.
@@ -172,10 +172,13 @@ impl<'a> Programs<'a> {
         process: usize,
         command: &[String],
         env: &BTreeMap<String, String>,
+        dir: &Path,
         shipped: Option<&ShippedFiles<'_>>,
     ) -> Program {
         let shipped_dir = shipped.map_or(Path::new(""), |files| &files.dir);
-        let variables = self.variables(process, &self.project_text(), shipped_dir);
+        let variables = self
+            .variables(process, &self.project_text(), shipped_dir)
+            .with_dir(&dir.to_string_lossy());
         let resolver = self.file_resolver(process, shipped);
 
         let (name, args) = command.split_first().expect("a command is not empty");
@@ -253,9 +256,13 @@ impl<'a> Programs<'a> {
     ) -> Program {
         let layout = self.layout;
         let spec = &layout.processes[process];
+        let dir = match &spec.dir {
+            Some(dir) => root.join(dir),
+            None => root.to_owned(),
+        };
         let mut program = match (self.table(process), &self.scenario.adapter) {
             (Some(table), _) if self.is_replaced(process) && version == Version::Original => {
-                self.replacement(process, table, shipped)
+                self.replacement(process, table, &dir, shipped)
             }
             (Some(table), _) => {
                 let command = match version {
@@ -265,10 +272,12 @@ impl<'a> Programs<'a> {
                 Program {
                     // Installed servers often refuse to run as root.
                     is_unprivileged: spec.role == Role::Server && !layout.is_in_project(spec.host),
-                    ..self.expand(process, &command, &table.env, shipped)
+                    ..self.expand(process, &command, &table.env, &dir, shipped)
                 }
             }
-            (None, Some(adapter)) => self.expand(process, &adapter.command, &adapter.env, shipped),
+            (None, Some(adapter)) => {
+                self.expand(process, &adapter.command, &adapter.env, &dir, shipped)
+            }
             (None, None) => unreachable!("only an adapter has no [[process]]"),
         };
         if self.detects_races && self.settings.trust().is_graded() {
@@ -295,10 +304,6 @@ impl<'a> Programs<'a> {
 
         let ports = machine.ports(layout, process);
         let address_of = |peer| machine.address(layout, process, peer);
-        let dir = match &spec.dir {
-            Some(dir) => root.join(dir),
-            None => root.to_owned(),
-        };
         Program {
             env: layout.environment(process, program.env.iter().cloned(), &ports, address_of),
             dir: Some(dir),
@@ -312,6 +317,7 @@ impl<'a> Programs<'a> {
         &self,
         process: usize,
         table: &Process,
+        dir: &Path,
         shipped: Option<&ShippedFiles<'_>>,
     ) -> Program {
         let mut program = Program {
@@ -320,7 +326,7 @@ impl<'a> Programs<'a> {
             grants: self.given.all_grants(),
             ..self.given.clone()
         };
-        let placeholder = self.expand(process, &["-".into()], &table.env, shipped);
+        let placeholder = self.expand(process, &["-".into()], &table.env, dir, shipped);
         program.env.extend(placeholder.env);
         program.search_dirs = placeholder.search_dirs;
 

@@ -200,7 +200,7 @@ fn build_steps(programs: &Programs<'_>, process: usize) -> Vec<Step> {
         if kind == StepKind::GoBuild && programs.detects_races {
             command.insert(2, "-race".to_owned());
         }
-        let mut program = programs.expand(process, &command, &table.env, None);
+        let mut program = programs.expand(process, &command, &table.env, ".".as_ref(), None);
         program.dir = dir.map(Path::to_owned);
         if kind == StepKind::GoBuild {
             program.env.retain(|(name, _)| is_go_variable(name));
@@ -221,7 +221,7 @@ fn build_steps(programs: &Programs<'_>, process: usize) -> Vec<Step> {
     if programs.checkout.is_some()
         && let Some(tool) = TestTool::of_command(&table.command)
     {
-        let mut command = programs.expand(process, &table.command, &table.env, None);
+        let mut command = programs.expand(process, &table.command, &table.env, ".".as_ref(), None);
         command.dir = dir.map(Path::to_owned);
         steps.push(Step {
             process,
@@ -241,7 +241,8 @@ fn prepare_steps(programs: &Programs<'_>, root: Root, node: usize) -> Vec<Step> 
         if !table.on.contains(&programs.layout.ids[node]) {
             continue;
         }
-        let mut program = programs.expand(node, &table.command, &BTreeMap::new(), None);
+        let mut program =
+            programs.expand(node, &table.command, &BTreeMap::new(), ".".as_ref(), None);
         program.is_unprivileged = root != Root::Project;
 
         steps.push(Step {

@@ -4,8 +4,10 @@
 //! - `retest`: the outcome of replaying a plan against a program that has changed.
 //! - `report`: formats the outcome, including changes to the environment.
 //! - `runner`: executes the replay.
+//! - `regression`: runs a kept plan, also in a worker.
 //! - `restore`: recreates the files that a class has deleted.
 
+pub(crate) mod regression;
 mod report;
 pub(crate) mod restore;
 mod retest;

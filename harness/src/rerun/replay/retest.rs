@@ -7,6 +7,7 @@ use checker::formatting::{format_truncated_list, pluralize};
 use results::VerdictDocument;
 use results::document::FindingKey;
 use results::quote::escape_and_truncate_end;
+use serde::{Deserialize, Serialize};
 
 const MAX_LISTED_FAILURES: usize = 3;
 const MAX_NAME_CHARS: usize = 200;
@@ -70,7 +71,7 @@ impl RetestOutcome {
 }
 
 /// The result of trying other schedules with the same faults, after a plan has passed.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 pub struct NearbySchedules {
     /// The number of schedules, without the plan's own.
     pub tried: u32,

@@ -38,6 +38,13 @@ pub(crate) struct Replay {
     pub(crate) comparison: Result<(Comparison, ReplayContext), String>,
 }
 
+/// A plan that runs its scenario as it is today.
+pub(crate) struct RevisedPlan {
+    pub(crate) plan: Plan,
+    /// A sentence without a period that says what has changed.
+    pub(crate) change: String,
+}
+
 /// The parameters of a replay.
 pub(crate) struct Replayer<'a> {
     pub(crate) program: &'a Program,
@@ -52,9 +59,14 @@ pub(crate) struct Replayer<'a> {
 }
 
 impl Replayer<'_> {
-    /// Replays a run. Without `out`, the replay is written next to the run, and deleted if the two
-    /// are identical.
-    pub(crate) fn replay_run(mut self, recorded: &RecordedRun) -> Result<Replay, FatalError> {
+    /// Replays a run, with the `revision` of its plan if its scenario has changed. Without `out`,
+    /// the replay is written next to the run, and deleted if the two are identical.
+    pub(crate) fn replay_run(
+        mut self,
+        recorded: &RecordedRun,
+        revision: Option<&RevisedPlan>,
+    ) -> Result<Replay, FatalError> {
+        let plan = revision.map_or(&recorded.plan, |revised| &revised.plan);
         recorded.verify_journal()?;
         let dir = match &self.out {
             Some(out) => out.clone(),
@@ -63,7 +75,7 @@ impl Replayer<'_> {
                 create_replay_dir(original.parent(), &recorded.plan)?
             }
         };
-        let mut verdict = self.record(recorded.plan.clone(), &dir, "replay")?;
+        let mut verdict = self.record(plan.clone(), &dir, "replay")?;
         if let Some(reason) = incomparable_reason(recorded, &verdict) {
             let is_kept = self.finish(&verdict, true)?;
             return Ok(Replay {
@@ -83,6 +95,11 @@ impl Replayer<'_> {
             &verdict,
             &self.executor.settings,
         );
+        if let Some(revised) = revision {
+            context.is_program_changed = true;
+            let changes = context.changes.get_or_insert_default();
+            changes.insert(0, revised.change.clone());
+        }
         let reproduction = replay_verdict(&comparison, &context);
         let has_diverged = reproduction == Verdict::Invalid;
 
@@ -90,7 +107,7 @@ impl Replayer<'_> {
         let has_failure_diverged =
             has_diverged && original.is_some_and(|run| run.verdict == Verdict::Invalid);
         if has_failure_diverged {
-            context.nearby = self.try_nearby(&recorded.plan, &dir, &mut verdict)?;
+            context.nearby = self.try_nearby(plan, &dir, &mut verdict)?;
         }
         if has_failure_diverged || context.is_program_changed {
             context.retest = Some(RetestOutcome::from_verdicts(original, &verdict));

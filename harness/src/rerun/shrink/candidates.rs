@@ -82,6 +82,7 @@ impl CandidateRunner<'_> {
         } else {
             self.target.find_in(&verdict.checks)
         };
+        collector.rank_faults(&verdict);
         let mut outcome = found.map(|()| collector.finish(&verdict.checks, verdict.failed_round()));
         if let Ok(trace) = &mut outcome {
             let switches = probes.switches.iter();

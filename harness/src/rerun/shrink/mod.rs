@@ -30,6 +30,7 @@ use std::collections::BTreeMap;
 use engine::plan::Plan;
 use results::document::FaultFreeOutcome;
 use strum::VariantArray;
+use workloads::resolve_scenario;
 
 use premises::Premises;
 pub use size::PlanSize;
@@ -117,6 +118,39 @@ impl Shrinker {
                 return !self.is_cancelled;
             }
         }
+    }
+
+    /// Lets the candidates of a server wait only for the scenario's own `recovery`, which a
+    /// campaign has extended. Returns whether that is shorter. A correct server may then fail too,
+    /// so [`Self::restore_recovery`] must follow.
+    pub(super) fn shorten_recovery(&mut self) -> bool {
+        let options = &mut self.best.options;
+        let own_s =
+            resolve_scenario(options).map_or(f64::MAX, |scenario| scenario.options.recovery);
+        let is_shorter = self.best.layout.has_network && own_s < options.recovery;
+        if is_shorter {
+            options.recovery = own_s;
+        }
+        is_shorter
+    }
+
+    /// Gives the smallest plan its original `recovery` back. If it then no longer fails, returns
+    /// false and starts again from the original plan.
+    pub(super) fn restore_recovery(&mut self, run: RunCandidate<'_>) -> bool {
+        let mut patient = self.best.clone();
+        patient.options.recovery = self.original.options.recovery;
+        let trace = if patient == self.original {
+            None
+        } else {
+            run(&patient, self).and_then(Result::ok)
+        };
+
+        let is_confirmed = trace.is_some() || patient == self.original;
+        (self.best, self.trace) = match trace {
+            Some(trace) => (patient, trace),
+            None => (self.original.clone(), self.original_trace.clone()),
+        };
+        is_confirmed
     }
 
     /// Applies each of `steps` once.

@@ -82,9 +82,14 @@ pub(crate) fn shrink(
     };
 
     let mut shrinker = Shrinker::new(recorded.plan.clone(), trace).for_failure(&runner.target);
-    let is_complete = search(&mut runner, &mut shrinker, limits.max_runs)?;
+    let is_hasty = shrinker.shorten_recovery();
+    let mut is_complete = search(&mut runner, &mut shrinker, limits.max_runs)?;
     // A complete search has tried this already.
-    let without_faults = shrinker.test_without_faults(&mut |_, _| None);
+    let mut without_faults = shrinker.test_without_faults(&mut |_, _| None);
+    if is_hasty && !confirm(&mut runner, &mut shrinker)? {
+        is_complete = search(&mut runner, &mut shrinker, limits.max_runs)?;
+        without_faults = shrinker.test_without_faults(&mut |_, _| None);
+    }
     runner.deadline = None;
     let verdict = finalize(&runner.dirs.best, &shrinker, &runner.executor.settings)?;
     if let Err(error) = runner.executor.check_signal() {
@@ -201,6 +206,22 @@ fn search(
         Some(error) => Err(error),
         None => Ok(is_complete),
     }
+}
+
+/// Runs the smallest plan with its original recovery, whatever the time. If that does not fail,
+/// returns false, and the original run is the best one again.
+fn confirm(runner: &mut CandidateRunner<'_>, shrinker: &mut Shrinker) -> Result<bool, FatalError> {
+    let deadline = runner.deadline.take();
+    let is_confirmed = shrinker.restore_recovery(&mut |plan, _| {
+        let run = runner.try_candidate(plan, "full recovery", usize::MAX);
+        Some(run.ok()?.outcome)
+    });
+    if !is_confirmed {
+        runner.executor.check_signal()?;
+        runner.try_candidate(shrinker.best(), "original run", usize::MAX)?;
+    }
+    runner.deadline = deadline;
+    Ok(is_confirmed)
 }
 
 /// Writes `shrink.json` to the best run, and returns its verdict.

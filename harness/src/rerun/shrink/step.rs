@@ -20,6 +20,8 @@ use super::{OperationId, RunTrace};
 pub enum ShrinkStep {
     /// Keeps only the round that has failed, or else as few as possible.
     Rounds,
+    /// Keeps only the few faults that the report of a server points to.
+    Suspects,
     /// Removes all faults at once.
     AllFaults,
     /// Removes nodes.
@@ -59,7 +61,7 @@ impl ShrinkStep {
     /// Returns the name of the part of a plan that this step reduces.
     pub(super) fn part(self) -> &'static str {
         match self {
-            Self::AllFaults | Self::FaultKinds | Self::Faults => "faults",
+            Self::Suspects | Self::AllFaults | Self::FaultKinds | Self::Faults => "faults",
             Self::Rounds => "rounds",
             Self::Nodes => "nodes",
             Self::FairSchedule | Self::Switches => "thread switches",
@@ -80,7 +82,9 @@ impl ShrinkStep {
     pub(super) fn format_size(self, plan: &Plan, trace: &RunTrace) -> String {
         let size = PlanSize::new(plan, trace.operations.len());
         match self {
-            Self::AllFaults | Self::FaultKinds | Self::Faults => size.faults.to_string(),
+            Self::Suspects | Self::AllFaults | Self::FaultKinds | Self::Faults => {
+                size.faults.to_string()
+            }
             Self::Rounds => plan.rounds.len().max(1).to_string(),
             Self::Nodes => size.nodes.to_string(),
             Self::TimeLimit => size.format_time_limit(),
@@ -135,6 +139,7 @@ impl ShrinkStep {
     pub(super) fn reduce(self, plan: &Plan, trace: &RunTrace, fails: TryEdit<'_>) {
         match self {
             Self::Rounds => shrink_rounds(plan, trace, fails),
+            Self::Suspects => keep_suspects(plan, trace, fails),
             Self::AllFaults => {
                 fails(&Plan::without_faults);
             }
@@ -208,6 +213,19 @@ fn shrink_rounds(plan: &Plan, trace: &RunTrace, fails: TryEdit<'_>) {
         shrink_list(earlier, |kept| {
             fails(&|plan| plan.with_rounds(&[kept, last].concat()))
         });
+    }
+}
+
+/// Tries the most likely fault alone, and then twice as many each time.
+fn keep_suspects(plan: &Plan, trace: &RunTrace, fails: TryEdit<'_>) {
+    let mut count = 1;
+    while count <= trace.suspects.len() && 2 * count <= plan.faults.len() {
+        let kept = BTreeSet::from_iter(&trace.suspects[..count]);
+        let faults = Vec::from_iter(kept.into_iter().map(|&index| plan.faults[index].clone()));
+        if fails(&|plan| plan.with_faults(faults.clone())) {
+            return;
+        }
+        count *= 2;
     }
 }
 

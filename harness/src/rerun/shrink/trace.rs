@@ -36,6 +36,8 @@ pub struct RunTrace {
     pub switches: Vec<(u64, u64)>,
     /// The indices of the planned faults that never started.
     pub idle_faults: BTreeSet<usize>,
+    /// The indices of the faults before the failure of a server, the most likely cause first.
+    pub suspects: Vec<usize>,
     /// The number of drawn rounds up to the one that has failed.
     pub rounds: usize,
 }
@@ -73,7 +75,9 @@ pub struct TraceCollector<'a> {
     operations: BTreeMap<u64, IssuedOp>,
     /// The keys of all operations as JSON, by history index.
     keys: BTreeMap<u64, String>,
-    idle_faults: BTreeSet<usize>,
+    /// The start of each fault that has started, by its index.
+    fault_starts_ns: BTreeMap<usize, u64>,
+    suspects: Vec<usize>,
     /// The history index of each operation whose request is yet to be sent, by message ID.
     unsent: BTreeMap<u64, u64>,
     /// The start of the main phase, if a fault has revealed it.
@@ -89,7 +93,8 @@ impl<'a> TraceCollector<'a> {
             counts: vec![0; plan.options.client_count()],
             operations: BTreeMap::new(),
             keys: BTreeMap::new(),
-            idle_faults: (0..plan.faults.len()).collect(),
+            fault_starts_ns: BTreeMap::new(),
+            suspects: Vec::new(),
             unsent: BTreeMap::new(),
             main_phase_ns: None,
         }
@@ -108,7 +113,7 @@ impl<'a> TraceCollector<'a> {
     }
 
     fn on_fault(&mut self, fault: &FaultEvent) {
-        self.idle_faults.remove(&fault.id);
+        self.fault_starts_ns.insert(fault.id, fault.time_ns);
         if let Some(planned) = self.plan.faults.get(fault.id)
             && planned.trigger == Trigger::MainPhase
             && self.main_phase_ns.is_none()
@@ -157,6 +162,22 @@ impl<'a> TraceCollector<'a> {
         self.operations.insert(op.index, issued);
     }
 
+    /// Takes the suspects from the report of the finished `run`.
+    pub(super) fn rank_faults(&mut self, run: &VerdictDocument) {
+        let Some((history, anomaly)) = run.evidence.faults.as_ref().zip(run.primary_anomaly())
+        else {
+            return;
+        };
+        for past in history.by_suspicion(anomaly, &run.evidence) {
+            let is_same = |index: &usize| {
+                self.fault_starts_ns.get(index) == Some(&past.time)
+                    && !self.suspects.contains(index)
+            };
+            let index = (0..self.plan.faults.len()).find(is_same);
+            self.suspects.extend(index);
+        }
+    }
+
     /// Returns the trace of a run with these results, which has failed in the drawn round `rounds`.
     /// It has no thread switches.
     #[must_use]
@@ -178,7 +199,10 @@ impl<'a> TraceCollector<'a> {
         RunTrace {
             operations: self.operations.into_values().collect(),
             switches: Vec::new(),
-            idle_faults: self.idle_faults,
+            idle_faults: (0..self.plan.faults.len())
+                .filter(|index| !self.fault_starts_ns.contains_key(index))
+                .collect(),
+            suspects: self.suspects,
             rounds: rounds.unwrap_or(0),
         }
     }

@@ -4,10 +4,12 @@ use std::path::Path;
 
 const MAX_PATH_CHARS: usize = 100;
 
+/// The form of a UUID. Its short parts often have no digit.
+const UUID_SHAPE: &[u8] = b"00000000-0000-0000-0000-000000000000";
+
 /// Returns a name such as `rename wal/*.tmp`. Counters and random words become `*`.
 pub(crate) fn event_name(verb: &str, path: &Path) -> String {
-    let path: String = path
-        .to_string_lossy()
+    let path: String = with_blank_uuids(path)
         .chars()
         .take(MAX_PATH_CHARS)
         .collect();
@@ -31,6 +33,23 @@ pub(crate) fn event_name(verb: &str, path: &Path) -> String {
     name
 }
 
+fn with_blank_uuids(path: &Path) -> String {
+    let fits = |(byte, shape): (&u8, &u8)| match shape {
+        b'-' => *byte == b'-',
+        _ => byte.is_ascii_hexdigit(),
+    };
+
+    let mut bytes = path.as_os_str().as_encoded_bytes().to_vec();
+    for start in 0..bytes.len() {
+        if let Some(window) = bytes.get_mut(start..start + UUID_SHAPE.len())
+            && window.iter().zip(UUID_SHAPE).all(fits)
+        {
+            window.copy_from_slice(UUID_SHAPE);
+        }
+    }
+    String::from_utf8_lossy(&bytes).into_owned()
+}
+
 #[cfg(test)]
 mod tests {
     use super::event_name;
@@ -41,6 +60,10 @@ mod tests {
             ("wal/0000000a-0001.wal", "sync wal/*-*.wal"),
             ("dump.tmp", "sync dump.tmp"),
             ("data/tmpqzxk", "sync data/*"),
+            (
+                "feed/123e4567-face-42d3-BEEF-426614174000.a",
+                "sync feed/*-*-*-*-*.a",
+            ),
             ("a\nb", "sync ab"),
         ] {
             assert_eq!(event_name("sync", path.as_ref()), expected);

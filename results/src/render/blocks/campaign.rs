@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 
 use checker::formatting::pluralize;
 
-use super::{Block, Column, Link, Section, Span, Table, Text, Tone};
+use super::{Block, Column, Link, Section, Span, Table, Text, Tone, accepted};
 use crate::campaign::{
     AnomalyCount, CampaignDocument, Category, CellResult, ChangeStatus, Changes, InjectionOutcome,
-    InjectionResult, RUNS_DIR,
+    InjectionResult, Manifest, RUNS_DIR,
 };
 use crate::document::FindingKey;
 use crate::quote::{escape_and_truncate_end, escape_control};
@@ -20,12 +20,14 @@ const MAX_TRIGGERS: usize = 8;
 /// roles and faults, and a row per cell.
 pub(in crate::render) fn blocks(
     campaign: &CampaignDocument,
+    manifest: &Manifest,
     changes: Option<&Changes>,
 ) -> Vec<Block> {
     let mut blocks = Vec::new();
     for anomaly in &campaign.anomalies {
         blocks.push(Block::Section(finding(anomaly)));
     }
+    blocks.extend(accepted::blocks(campaign, &manifest.accepted_file));
     if let Some(changes) = changes {
         blocks.push(Block::Table(change_table(changes)));
         blocks.push(Block::Paragraph(changes.summary()));
@@ -43,7 +45,7 @@ pub(in crate::render) fn running_blocks(campaign: &CampaignDocument) -> Vec<Bloc
     let mut table = cell_table(campaign);
     for (row, result) in table.rows.iter_mut().zip(&campaign.cells) {
         if let [_, _, verdict, _, note] = &mut row[..] {
-            if result.invalid == 0 {
+            if result.invalid == result.known {
                 *verdict = Span::running().into();
             }
             *note = list_failures(result);
@@ -67,15 +69,15 @@ fn anomaly_link(id: &str, key: &FindingKey) -> Link {
 }
 
 fn finding(anomaly: &AnomalyCount) -> Section {
-    let key = anomaly.key.to_string();
-    let tone = if anomaly.category <= Category::FailedTest {
-        Tone::Failure
-    } else {
-        Tone::Warning
+    let key = anomaly.finding.key.to_string();
+    let (tone, status) = match anomaly.category {
+        _ if anomaly.accepted.is_some() => (Tone::Warning, "known "),
+        Category::Safety | Category::FailedTest => (Tone::Failure, ""),
+        _ => (Tone::Warning, ""),
     };
     let title = format!(
-        "{}: {} ({})",
-        escape_control(&key),
+        "{}: {} ({status}{})",
+        escape_control(&anomaly.finding.to_string()),
         pluralize(anomaly.runs, "run"),
         anomaly.category.label()
     );
@@ -86,7 +88,6 @@ fn finding(anomaly: &AnomalyCount) -> Section {
     let mut description = Text::from(Span::name(origin).with_link(Link::Run {
         dir: run_dir(&example.id),
         anchor: key,
-        comment: String::new(),
     }));
     let summary = escape_and_truncate_end(&example.summary, MAX_SUMMARY_CHARS);
     description.push(format!(": {summary}"));
@@ -96,6 +97,10 @@ fn finding(anomaly: &AnomalyCount) -> Section {
         paragraphs.push(describe_triggers(anomaly));
     }
     paragraphs.extend(anomaly.describe_consequences().map(Text::from));
+    if let Some(entry) = &anomaly.accepted {
+        let reason = escape_and_truncate_end(&entry.reason, MAX_SUMMARY_CHARS);
+        paragraphs.push(Span::name(format!("Accepted: {reason}")).into());
+    }
     Section {
         title: Span::new(tone, title),
         paragraphs,
@@ -105,18 +110,7 @@ fn finding(anomaly: &AnomalyCount) -> Section {
 fn describe_triggers(anomaly: &AnomalyCount) -> Text {
     let mut spans = Vec::new();
     for trigger in anomaly.triggers.iter().take(MAX_TRIGGERS) {
-        // Other faults may cause the same symptom through another bug.
-        let is_other =
-            trigger.id != anomaly.example.id && trigger.faults != anomaly.triggers[0].faults;
-        let link = if is_other {
-            Link::Run {
-                dir: run_dir(&trigger.id),
-                anchor: anomaly.key.to_string(),
-                comment: trigger.faults.join(", "),
-            }
-        } else {
-            anomaly_link(&trigger.id, &anomaly.key)
-        };
+        let link = anomaly_link(&trigger.id, &anomaly.finding.key);
         spans.push(Span::from(escape_control(&trigger.describe())).with_link(link));
     }
 
@@ -129,7 +123,7 @@ fn describe_triggers(anomaly: &AnomalyCount) -> Text {
 fn change_table(changes: &Changes) -> Table {
     let columns = [
         ("change", Column::Name),
-        ("anomaly", Column::Sentences),
+        ("finding", Column::Sentences),
         ("program", Column::Name),
         ("workload", Column::Name),
         ("before", Column::Number),
@@ -140,11 +134,13 @@ fn change_table(changes: &Changes) -> Table {
         let tone = match change.status {
             ChangeStatus::New => Tone::Failure,
             ChangeStatus::Fixed => Tone::Success,
-            ChangeStatus::StillFailing | ChangeStatus::NotTested => Tone::Warning,
+            ChangeStatus::StillFailing | ChangeStatus::Known | ChangeStatus::NotTested => {
+                Tone::Warning
+            }
         };
         table.rows.push(vec![
             Span::new(tone, change.status.label()).into(),
-            change.key.to_string().into(),
+            change.finding.to_string().into(),
             change.program.as_str().into(),
             change.workload.as_str().into(),
             change.runs_before.to_string().into(),
@@ -175,6 +171,11 @@ fn injection_span(entry: &InjectionResult) -> Span {
         return Span::new(Tone::Faint, entry.label());
     };
 
+    let span = Span::new(Tone::from_verdict(verdict), entry.label());
+    if entry.earlier.is_some() {
+        return span;
+    }
+
     let dir = run_dir(&entry.id);
     let link = if entry.outcome == InjectionOutcome::Passed {
         Link::Page {
@@ -185,10 +186,9 @@ fn injection_span(entry: &InjectionResult) -> Span {
         Link::Run {
             dir,
             anchor: String::new(),
-            comment: String::new(),
         }
     };
-    Span::new(Tone::from_verdict(verdict), entry.label()).with_link(link)
+    span.with_link(link)
 }
 
 fn cell_table(campaign: &CampaignDocument) -> Table {
@@ -215,8 +215,13 @@ fn cell_table(campaign: &CampaignDocument) -> Table {
 fn list_failures(result: &CellResult) -> Text {
     let mut list = Text::default();
     list.push_list(result.failures.iter().map(|failure| {
-        Span::from(format!("{} {}", failure.runs, failure.key))
-            .with_link(anomaly_link(&failure.id, &failure.key))
+        let status = if failure.accepted.is_some() {
+            " (known)"
+        } else {
+            ""
+        };
+        Span::from(format!("{} {}{status}", failure.runs, failure.finding))
+            .with_link(anomaly_link(&failure.id, &failure.finding.key))
     }));
     list
 }

@@ -3,6 +3,7 @@
 //! Each submodule turns a document into paragraphs, tables and sections. The modules `blocks` in
 //! `terminal` and `html`, and `export::markdown`, print them. All text is unescaped.
 
+mod accepted;
 pub(super) mod campaign;
 pub(super) mod class;
 pub(super) mod grade;
@@ -50,12 +51,8 @@ pub(super) enum Link {
     Anchor(String),
     /// Another page. Formats without links ignore it.
     Page { file: PathBuf, anchor: String },
-    /// A run. Formats without links show the command that replays it, and then the comment.
-    Run {
-        dir: PathBuf,
-        anchor: String,
-        comment: String,
-    },
+    /// A run. Formats without links show the command that replays it.
+    Run { dir: PathBuf, anchor: String },
 }
 
 /// A piece of text with one tone and at most one link.
@@ -108,15 +105,10 @@ impl Span {
 
     /// Returns the command that replays the linked run of the result in `result_dir`.
     fn command(&self, result_dir: &Path) -> Option<String> {
-        let Some(Link::Run { dir, comment, .. }) = &self.link else {
+        let Some(Link::Run { dir, .. }) = &self.link else {
             return None;
         };
-        let command = replay_command(&result_dir.join(dir));
-        if comment.is_empty() {
-            Some(command)
-        } else {
-            Some(format!("{command}  # {comment}"))
-        }
+        Some(replay_command(&result_dir.join(dir)))
     }
 }
 
@@ -250,6 +242,8 @@ impl Section {
 #[derive(Debug, Clone)]
 pub(super) enum Block {
     Paragraph(String),
+    /// The lines of a file, which the reader copies.
+    Code(Vec<String>),
     Section(Section),
     Table(Table),
 }

@@ -114,7 +114,7 @@ pub fn grade_to_junit(grade: &GradeDocument) -> Result<String, SerializeError> {
     serialize_suite(suite)
 }
 
-/// Renders a class or campaign as a JUnit test suite with one case per submission or cell.
+/// Renders a JUnit test suite with one case per submission, cell or plan.
 pub fn report_to_junit(test_report: &crate::render::TestReport) -> Result<String, SerializeError> {
     let mut suite = TestSuite::new(test_report.name.as_str());
     for entry in &test_report.cases {

@@ -9,6 +9,7 @@ use crate::render::blocks::{Block, Column, Section, Span, Table, Text, Tone};
 pub(super) fn render_block(block: &Block, dir: &Path) -> Vec<String> {
     match block {
         Block::Paragraph(text) => vec![format!("\n{}\n", escape_markdown(text))],
+        Block::Code(lines) => vec![render_code(lines)],
         Block::Section(section) => vec![render_section(section, dir)],
         Block::Table(table) => render_table(table, dir),
     }
@@ -19,14 +20,14 @@ fn render_section(section: &Section, dir: &Path) -> String {
     for paragraph in &section.paragraphs {
         text += &format!("\n{}\n", escape_markdown(&paragraph.flatten().text));
     }
-    text + &render_commands(&section.commands(dir))
+    text + &render_code(&section.commands(dir))
 }
 
-fn render_commands(commands: &[String]) -> String {
-    if commands.is_empty() {
+fn render_code(lines: &[String]) -> String {
+    if lines.is_empty() {
         return String::new();
     }
-    format!("\n{}", code_block(commands.iter().map(String::as_str)))
+    format!("\n{}", code_block(lines.iter().map(String::as_str)))
 }
 
 fn render_table(table: &Table, dir: &Path) -> Vec<String> {
@@ -52,7 +53,7 @@ fn render_table(table: &Table, dir: &Path) -> Vec<String> {
     }
     let mut parts = vec![head + "|\n"];
     parts.extend(rows.iter().map(|row| render_row(row)));
-    parts.push(render_commands(&footnotes));
+    parts.push(render_code(&footnotes));
     parts
 }
 

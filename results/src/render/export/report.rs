@@ -4,6 +4,7 @@
 use std::path::PathBuf;
 
 use checker::Verdict;
+use checker::formatting::pluralize;
 use checker::report::CheckResult;
 use serde::Serialize;
 
@@ -92,7 +93,9 @@ pub struct ReportCase {
 }
 
 impl ReportCase {
-    fn new(name: &str, verdict: Verdict, note: &str) -> Self {
+    /// Creates a case without evidence.
+    #[must_use]
+    pub fn new(name: &str, verdict: Verdict, note: &str) -> Self {
         Self {
             name: name.to_owned(),
             verdict,
@@ -100,6 +103,15 @@ impl ReportCase {
             points: u32::from(verdict == Verdict::Valid).into(),
             max_points: 1,
             ..Self::default()
+        }
+    }
+
+    /// Creates the case for a plan that has been replayed as `run`.
+    #[must_use]
+    pub fn from_replay(name: &str, run: &VerdictDocument) -> Self {
+        Self {
+            time_s: run.stats.wall_s,
+            ..Self::new(name, run.verdict, &run.summary).with_evidence(Some(run))
         }
     }
 
@@ -271,6 +283,25 @@ impl TestReport {
         report
     }
 
+    /// Creates the report of `replay`, whose `cases` are each a `noun` such as "plan".
+    #[must_use]
+    pub fn from_replays(cases: Vec<ReportCase>, noun: &str) -> Self {
+        let passed = cases.iter().filter(|case| case.verdict == Verdict::Valid);
+        let summary = format!(
+            "{} of {} passed.",
+            passed.count(),
+            pluralize(cases.len(), noun)
+        );
+        let verdict = Verdict::merge(cases.iter().map(|case| case.verdict));
+
+        let mut table = check_table(&cases);
+        noun.clone_into(&mut table.columns[0].0);
+        Self {
+            blocks: vec![Block::Table(table)],
+            ..Self::new("replay", verdict, &summary, cases)
+        }
+    }
+
     /// Returns the total points earned.
     #[must_use]
     pub fn points(&self) -> Points {
@@ -355,7 +386,7 @@ impl TestReport {
                 if loaded_runs < MAX_LOADED_RUNS {
                     loaded_runs += 1;
                     let run = dir.read_verdict(&failure.id).ok();
-                    case = case.with_evidence_of(run.as_ref(), Some(&failure.key));
+                    case = case.with_evidence_of(run.as_ref(), Some(&failure.finding.key));
                 }
                 case.replay = replay_command(&dir.run_path(&failure.id));
             }
@@ -371,7 +402,7 @@ impl TestReport {
             cases.push(case);
         }
 
-        let mut blocks = blocks::campaign::blocks(campaign, changes.as_ref());
+        let mut blocks = blocks::campaign::blocks(campaign, &records.manifest, changes.as_ref());
         blocks.push(Block::Paragraph(campaign.coverage.describe().join(" ")));
         Self {
             blocks,

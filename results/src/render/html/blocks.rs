@@ -4,6 +4,7 @@ use maud::{Markup, html};
 
 use super::layout::{LinkBase, encode, render_code_spans};
 use super::table::{Cell, titled_table};
+use crate::quote::escape_control;
 use crate::render::blocks::{Block, Column, Link, Span, Table, Text, Tone};
 use crate::run_dir::REPORT_FILE;
 
@@ -13,6 +14,9 @@ pub(super) fn render_blocks(blocks: &[Block], links: &LinkBase) -> Markup {
         @for block in blocks {
             @match block {
                 Block::Paragraph(text) => { p.prose { (render_code_spans(text)) } }
+                Block::Code(lines) => {
+                    pre.log { @for line in lines { (escape_control(line)) "\n" } }
+                }
                 Block::Section(section) => {
                     section.card {
                         h3 { (render_span(&section.title, links)) }

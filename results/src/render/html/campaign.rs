@@ -39,7 +39,7 @@ pub fn campaign_page(
             @if !notice.is_empty() { p.notice { (render_code_spans(notice)) } }
             (run_count_tiles(&campaign.cells))
             p.prose { (campaign.coverage.describe().join(" ")) }
-            (render_blocks(&blocks(campaign, changes), links))
+            (render_blocks(&blocks(campaign, &records.manifest, changes), links))
             (fault_matrix(records))
             (flaky_cells_table(campaign))
             (slowest_runs_table(records))
@@ -118,7 +118,10 @@ fn control_table(campaign: &CampaignDocument) -> Markup {
     }
 
     let head = ["program", "workload", "expected", "as expected"];
-    titled_table("Self-checks", &head, &rows)
+    html! {
+        (titled_table("Self-checks", &head, &rows))
+        @if let Some(text) = campaign.describe_controls() { p.prose { (text) } }
+    }
 }
 
 /// The share of some runs that failed.
@@ -146,7 +149,7 @@ impl FailureRate {
     }
 }
 
-/// Renders a table of failure rates by program, workload and enabled fault.
+/// Renders a table of failure rates by program, workload and fault that took effect.
 fn fault_matrix(records: &Records) -> Markup {
     // This key sorts before the name of every fault.
     const NO_FAULT: &str = "";
@@ -156,10 +159,10 @@ fn fault_matrix(records: &Records) -> Markup {
         let rates = by_program
             .entry((&cell.program, &cell.workload))
             .or_default();
-        if run.faults.is_empty() {
+        if run.effective_faults().is_empty() {
             rates.entry(NO_FAULT).or_default().add(run.verdict);
         }
-        for fault in &run.faults {
+        for fault in run.effective_faults() {
             rates.entry(fault).or_default().add(run.verdict);
         }
     }

@@ -5,12 +5,17 @@ use std::path::Path;
 use super::grid::Grid;
 use super::style::Style;
 use super::text::{footer_line, format_paragraph, join_sections, wrap_to_terminal};
+use crate::quote::escape_control;
 use crate::render::blocks::{Block, Column, Section, Table, Text};
 
 /// Renders the blocks of the result in `dir`, with blank lines between them.
 pub(super) fn render_blocks(blocks: &[Block], dir: &Path, style: Style) -> String {
     let parts = blocks.iter().map(|block| match block {
         Block::Paragraph(text) => wrap_to_terminal(text, style),
+        Block::Code(lines) => lines
+            .iter()
+            .map(|line| format!("{}\n", escape_control(line)))
+            .collect(),
         Block::Section(section) => render_section(section, dir, style),
         Block::Table(table) => render_table(table, dir, style),
     });

@@ -15,6 +15,7 @@ use checker::history::Operation;
 use checker::report::{CheckCategory, CheckResult, Evidence};
 use protocol::Service;
 use protocol::error_code::{NOT_SUPPORTED, TXN_CONFLICT};
+use serde_json::Value;
 
 use super::Stats;
 use super::recovery::RecoveryTimer;
@@ -30,6 +31,8 @@ const NAME: &str = "coverage";
 /// The statistics that count the faults which took effect, and the changes of leader.
 const FAULTS_STAT: &str = "faults";
 pub(super) const LEADER_CHANGES_STAT: &str = "leader_changes";
+/// The statistic that lists the kinds of those faults.
+const KINDS_STAT: &str = "fault_kinds";
 /// The statistic that counts the faults which have followed an event.
 const AIMED_STAT: &str = "aimed_faults";
 
@@ -241,11 +244,16 @@ impl<'a> Coverage<'a> {
             CheckResult::from_evidence(NAME, &self.summary(stats, matched_rules), evidence)
         };
 
-        let faults: usize = self.faults.counts().values().sum();
+        let counts = self.faults.counts();
+        let faults: usize = counts.values().sum();
         let mut result = result.with_category(CheckCategory::Setup);
         result.recovery = self.recovery.as_ref().and_then(RecoveryTimer::times);
         if self.faults.aimed_count > 0 {
             result = result.with_stat(AIMED_STAT, self.faults.aimed_count);
+        }
+        if faults > 0 {
+            let kinds = Vec::from_iter(counts.keys().map(|kind| kind.as_str()));
+            result = result.with_stat(KINDS_STAT, kinds);
         }
         Some(result.with_stat(FAULTS_STAT, faults))
     }
@@ -282,6 +290,18 @@ pub fn has_aimed_fault(checks: &[CheckResult]) -> bool {
 #[must_use]
 pub fn fault_count(checks: &[CheckResult]) -> u64 {
     find_count(checks, FAULTS_STAT).unwrap_or(0)
+}
+
+/// Returns the kinds of those faults.
+#[must_use]
+pub fn effective_faults(checks: &[CheckResult]) -> Vec<&str> {
+    let coverage = checks.iter().find(|check| check.name == NAME);
+    let kinds = coverage.and_then(|check| check.stats.get(KINDS_STAT)?.as_array());
+    kinds
+        .into_iter()
+        .flatten()
+        .filter_map(Value::as_str)
+        .collect()
 }
 
 /// Returns the number of changes of leader, if an adapter has named one.

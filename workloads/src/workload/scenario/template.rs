@@ -47,6 +47,13 @@ impl Variables {
         self
     }
 
+    /// Adds `{dir}`, the working directory of a process, unless the scenario has that name itself.
+    #[must_use]
+    pub fn with_dir(mut self, dir: &str) -> Self {
+        self.0.entry("dir".to_owned()).or_insert(dir.to_owned());
+        self
+    }
+
     /// Returns the variables that do not come from `[each]`.
     pub(super) fn built_in(layout: &Layout, host: usize, project: &str) -> Self {
         let mut variables = Self::of_host(&layout.ids[host], host)

@@ -74,8 +74,17 @@ impl Scenario {
         }
 
         let all_variables = Variables::new(self, layout, 0, "");
+        let process_variables = all_variables.clone().with_dir("");
         for Template { table, key, text } in self.templates() {
-            check(&all_variables, table, key, text);
+            // Files and builds are shared by all runs, which have different directories.
+            let is_shared =
+                key == "build" || table.starts_with("file") || table.starts_with("prepare");
+            let variables = if is_shared {
+                &all_variables
+            } else {
+                &process_variables
+            };
+            check(variables, table, key, text);
         }
         errors
     }

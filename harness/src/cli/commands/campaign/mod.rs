@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 
 use checker::formatting::pluralize;
 use clap::Args;
-use results::campaign::{Cell, Manifest, Shard};
+use results::campaign::{Cell, Manifest, Shard, default_seed};
 use results::{Exit, render};
 use serde_json::{Value, json};
-use workloads::campaign::{Campaign, PlannedRun, ProgramSpec};
+use workloads::campaign::{AcceptedFinding, Campaign, PlannedRun, ProgramSpec};
 use workloads::loader::FileLoader;
 use workloads::random::Seed;
 use workloads::{Scenario, resolve_scenario};
@@ -76,9 +76,12 @@ pub(crate) struct CampaignArgs {
     #[arg(long, value_name = "I/N")]
     shard: Option<String>,
 
-    /// First seed (decimal, hex or a git hash). All shards must use the same seed.
-    #[arg(long, default_value = "1")]
-    seed: Seed,
+    /// First seed (decimal, hex or a git hash) [default: the next after the previous campaign, or
+    /// 1]
+    ///
+    /// With a seed, a campaign always has the same runs. All shards must use the same seed.
+    #[arg(long)]
+    seed: Option<Seed>,
 
     /// Write the results to DIR instead of under runs/.
     ///
@@ -91,8 +94,10 @@ pub(crate) struct CampaignArgs {
     #[arg(long, value_enum, value_name = "CLOCK", default_value_t = ClockMode::Auto)]
     time: ClockMode,
 
-    /// Compare with the campaign results in DIR [default: the latest of the same name, in runs/ or
-    /// next to the output directory]
+    /// Continue the campaign in DIR, and compare with it [default: the latest of the same name, in
+    /// runs/ or next to the output directory]
+    ///
+    /// DIR may be empty, as on the first night of a job.
     #[arg(long, value_name = "DIR")]
     compare: Option<PathBuf>,
 
@@ -129,7 +134,7 @@ pub(crate) fn run(
     }
 
     let shard = resolve_shard(args.shard.as_deref(), output)?;
-    let plan = load_plan(args, settings)?;
+    let mut plan = load_plan(args, settings)?;
     let programs = match resolve_programs(&plan, settings) {
         // The runs can be listed on a machine that lacks their programs.
         Err(_) if args.dry_run => Vec::new(),
@@ -146,8 +151,9 @@ pub(crate) fn run(
         ));
     }
 
-    let manifest = plan.to_manifest(shard, inputs);
+    let mut manifest = plan.to_manifest(shard, inputs);
     if args.dry_run {
+        plan.preview(&mut manifest, &paths)?;
         print_runs(&plan, &manifest, args.format, output)?;
         return Ok(Exit::Valid);
     }
@@ -210,16 +216,30 @@ fn load_plan(args: &CampaignArgs, settings: &Settings) -> Result<CampaignPlan, F
     let loader = FileLoader::default();
     let find =
         |name: &str| scenario::load(&loader, &source.base_dir, name, settings).map_err(Box::from);
-    let campaign = Campaign::parse(&source.text, args.seed, &find)
+    let seed = args.seed.unwrap_or_else(default_seed);
+    let campaign = Campaign::parse(&source.text, seed, &find)
         .map_err(|errors| FatalError::invalid_file("campaign", name, &errors))?;
 
     let mut plan = CampaignPlan::new(campaign, source.base_dir, args.time);
+    plan.has_own_seed = args.seed.is_some();
+    plan.accepted = read_accepted(&plan.accepted_file())?;
     if !source.has_flags {
         apply_flags(&args.source, &mut plan.campaign)?;
     }
     plan.validate()
         .map_err(|error| FatalError::new(Exit::Config, format!("{name}: {error}")))?;
     Ok(plan)
+}
+
+/// Reads the accepted findings in `file`, which need not exist.
+fn read_accepted(file: &Path) -> Result<Vec<AcceptedFinding>, FatalError> {
+    let name = file.display().to_string();
+    match crate::os::read_text(file) {
+        Ok(text) => AcceptedFinding::parse_all(&text)
+            .map_err(|errors| FatalError::invalid_file("findings", &name, &errors)),
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Vec::new()),
+        Err(error) => Err(FatalError::unreadable(&name, &error)),
+    }
 }
 
 /// Overrides the options of a campaign file.

@@ -34,7 +34,7 @@ pub(super) struct SourceArgs {
     #[arg(long, value_name = "DIR")]
     dir: Option<String>,
 
-    /// Start no more runs after this time (bare number: min) [default: 5m]
+    /// Start only the runs that fit into this time (bare number: min) [default: 5m]
     #[arg(long, value_name = "DURATION", value_parser = parse_budget)]
     pub(super) time_budget: Option<f64>,
 

@@ -1,29 +1,32 @@
 //! `splitbrain replay`: re-runs a recorded test and compares the result with the original.
+//!
+//! - `plans`: runs kept plans as a regression suite.
+//! - `revision`: reads the scenario of a plan as it is today.
+
+mod plans;
+mod revision;
 
 use std::path::{Path, PathBuf};
 
-use checker::Verdict;
-use checker::formatting::pluralize;
 use clap::Args;
 use results::Exit;
-use results::document::TimeMode;
-use results::quote::escape_and_truncate_end;
+use results::render::{ReportCase, TestReport};
 use results::run_dir::{ENVIRONMENT_FILE, PLAN_FILE, REPORT_FILE, VERDICT_FILE};
 use results::store::is_bundle;
 use results::writing::Export;
 
+use crate::cli::flags::report_flags::CiFlags;
 use crate::cli::flags::rerun_program::RerunProgram;
-use crate::cli::output::{DETAIL_INDENT, Output};
+use crate::cli::output::Output;
 use crate::cli::{FatalError, store};
 use crate::driver::virtual_time::capture::Capture;
-use crate::program::sandbox_policy::Trust;
-use crate::program::{Program, Settings};
+use crate::program::Settings;
 use crate::rerun::replay::runner::{Replay, Replayer};
 use crate::rerun::replay::{format_report, replay_verdict};
-use crate::run::plan_file::{self, OpenRunError, StoredPlan};
 use crate::run::store::claim_run_dirs;
 use crate::supervisor::ClockMode;
 use crate::workers::{Executor, LimitFlags};
+use revision::ScenarioState;
 
 /// Arguments for `splitbrain replay`.
 #[derive(Debug, Args)]
@@ -54,6 +57,13 @@ pub(crate) struct ReplayArgs {
     #[arg(value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) max_runs: u32,
 
+    /// Number of plans that run in parallel [default: one per CPU]
+    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=64))]
+    jobs: Option<u16>,
+
+    #[command(flatten)]
+    pub(crate) reports: CiFlags,
+
     /// Clock to use. An exact replay requires virtual time.
     #[arg(long, value_enum, value_name = "CLOCK", default_value_t = ClockMode::Auto)]
     pub(crate) time: ClockMode,
@@ -78,7 +88,7 @@ pub(crate) fn run(
         ),
         [run] if is_run(run) => replay_run(run, args, output, settings),
         _ if args.pcap.is_some() => Err(FatalError::usage("--pcap requires a single run")),
-        _ => replay_plans(args, output, settings),
+        _ => plans::run(args, output, settings),
     }
 }
 
@@ -94,33 +104,42 @@ fn is_run(path: &Path) -> bool {
         || dir.join(VERDICT_FILE).exists()
 }
 
-impl ReplayArgs {
-    fn replayer<'a>(&self, program: &'a Program, executor: &'a mut Executor) -> Replayer<'a> {
-        Replayer {
-            program,
-            clock: self.time,
-            out: self.out.clone(),
-            max_runs: self.max_runs,
-            capture: None,
-            executor,
-        }
-    }
-}
-
 fn replay_run(
     run: &Path,
     args: &ReplayArgs,
     output: &Output,
     settings: &Settings,
 ) -> Result<Exit, FatalError> {
+    if args.jobs.is_some_and(|jobs| jobs > 1) {
+        return Err(FatalError::ignored_flag("--jobs", "there is only one run"));
+    }
     let recorded = args
         .program
         .open_run(run, Some(&args.limits), output, settings)?;
     let workload = &recorded.plan.options.workload;
     claim_run_dirs(args.out.as_deref(), &[workload], &|note| output.info(note))?;
     let (program, settings) = args.program.resolve(&recorded, "replay", run, settings)?;
+    let file = args
+        .program
+        .scenario_file(&recorded.plan, &recorded.project_dir());
+    let revision = match ScenarioState::read(&recorded.plan, file.as_deref(), &settings)? {
+        ScenarioState::Unchanged | ScenarioState::Missing(_) => None,
+        ScenarioState::Revised(revised) => Some(*revised),
+        ScenarioState::Incompatible(reason) => {
+            output.info(&format!("{reason} The replay uses the recorded scenario."));
+            None
+        }
+    };
+
     let mut executor = Executor::new(args.limits.to_run_limits(), None, *output, &settings)?;
-    let mut replayer = args.replayer(&program, &mut executor);
+    let mut replayer = Replayer {
+        program: &program,
+        clock: args.time,
+        out: args.out.clone(),
+        max_runs: args.max_runs,
+        capture: None,
+        executor: &mut executor,
+    };
     let mut pcap = None;
     if let Some(path) = &args.pcap {
         if !recorded.plan.layout.has_network {
@@ -135,142 +154,42 @@ fn replay_run(
         replayer.clock = ClockMode::Virtual;
     }
 
-    let Replay {
-        verdict,
-        is_kept,
-        comparison,
-    } = replayer.replay_run(&recorded)?;
+    let replay = replayer.replay_run(&recorded, revision.as_ref())?;
     if let Some(pcap) = pcap {
         pcap.commit()?;
     }
 
-    let exit = match comparison {
+    let case = print_replay(&replay, run, output)?;
+    let report = TestReport::from_replays(vec![case], "run");
+    args.reports.write(&report, output)?;
+    Ok(Exit::from_verdict(report.verdict))
+}
+
+/// Prints the replay of `run`, and returns its test case.
+fn print_replay(replay: &Replay, run: &Path, output: &Output) -> Result<ReportCase, FatalError> {
+    let new_run = &replay.verdict;
+    let name = run.display().to_string();
+    let mut case = ReportCase::from_replay(&name, new_run);
+    match &replay.comparison {
         Err(reason) => {
             output.info(&format!("{reason}\n"));
-            output.print(&output.render_run_report(&verdict))?;
-            Exit::from_verdict(verdict.verdict)
+            output.print(&output.render_run_report(new_run))?;
         }
         Ok((comparison, context)) => {
-            output.print(&format_report(&comparison, &context))?;
-            if context.is_program_changed {
-                Exit::from_verdict(verdict.verdict)
-            } else {
-                Exit::from_verdict(replay_verdict(&comparison, &context))
+            let text = format_report(comparison, context);
+            output.print(&text)?;
+            if !context.is_program_changed {
+                let verdict = replay_verdict(comparison, context);
+                case = ReportCase::new(&name, verdict, text.lines().next().unwrap_or_default());
             }
         }
-    };
+    }
 
-    if is_kept {
-        let dir = &verdict.run_dir;
+    if replay.is_kept {
+        let dir = &new_run.run_dir;
         output.info(&format!(
             "\nThe replay was saved to {dir}\nReport:   {dir}/{REPORT_FILE}"
         ));
     }
-    Ok(exit)
-}
-
-/// A plan that runs as a regression test.
-struct RegressionTest {
-    stored: StoredPlan,
-    file: PathBuf,
-    /// The built program with its settings. A submission is built only when its turn comes, because
-    /// it occupies a user for as long as it exists.
-    built: Option<(Program, Settings)>,
-}
-
-/// Reads the plans that the arguments name, and builds their programs.
-fn load_tests(args: &ReplayArgs, settings: &Settings) -> Result<Vec<RegressionTest>, FatalError> {
-    let mut tests = Vec::new();
-    for path in &args.runs {
-        if !path.exists() {
-            return Err(OpenRunError::NotFound { path: path.clone() }.into());
-        }
-
-        let files = plan_file::find(&store::unpack_if_bundle(path)?)?;
-        if files.is_empty() {
-            let error = FatalError::new(
-                Exit::NothingToRun,
-                format!("{} contains no plan", path.display()),
-            );
-            return Err(error.with_hint("Copy the plan.json of a failed run there."));
-        }
-
-        for file in files {
-            let stored = plan_file::load(&file, None)?;
-            let mut built = None;
-            if stored.plan.trust != Trust::Submission {
-                built = Some(
-                    args.program
-                        .resolve_plan(&stored, &file, &args.runs, settings)?,
-                );
-            }
-            tests.push(RegressionTest {
-                stored,
-                file,
-                built,
-            });
-        }
-    }
-    Ok(tests)
-}
-
-/// Runs every plan as a regression test. All of them are read and built first.
-fn replay_plans(
-    args: &ReplayArgs,
-    output: &Output,
-    settings: &Settings,
-) -> Result<Exit, FatalError> {
-    let tests = load_tests(args, settings)?;
-    let plans = tests.iter().map(|test| &test.stored.plan);
-    let workloads = Vec::from_iter(plans.map(|plan| plan.options.workload.as_str()));
-    let _lock = claim_run_dirs(args.out.as_deref(), &workloads, &|note| output.info(note))?;
-    let mut executor = Executor::new(args.limits.to_run_limits(), None, *output, settings)?;
-
-    let mut verdicts = Vec::new();
-    for (number, test) in (1_u32..).zip(&tests) {
-        let (program, own_settings) = match &test.built {
-            Some(built) => built.clone(),
-            None => args
-                .program
-                .resolve_plan(&test.stored, &test.file, &args.runs, settings)?,
-        };
-        executor.settings = own_settings;
-        let mut replayer = args.replayer(&program, &mut executor);
-        if tests.len() > 1
-            && let Some(out) = &mut replayer.out
-        {
-            out.push(number.to_string());
-        }
-        let (run, nearby) = replayer.replay_plan(&test.stored.plan)?;
-
-        let mut details = Vec::new();
-        if let Some(description) = nearby.describe() {
-            details.push(description);
-        }
-        if run.time_mode == TimeMode::Real {
-            details.push("It ran once, in real time.".to_owned());
-        }
-        if run.verdict != Verdict::Valid {
-            let width = output.width - DETAIL_INDENT.len();
-            details.push(escape_and_truncate_end(&run.summary, width));
-            details.push(format!("Report: {}/{REPORT_FILE}", run.run_dir));
-        }
-
-        let mut text = format!("{:7}  {}\n", run.verdict.label(), test.file.display());
-        for detail in details {
-            text += &format!("{DETAIL_INDENT}{detail}\n");
-        }
-        output.print(&text)?;
-        verdicts.push(run.verdict);
-    }
-
-    let passed = verdicts
-        .iter()
-        .filter(|verdict| **verdict == Verdict::Valid)
-        .count();
-    output.print(&format!(
-        "\n{passed} of {} passed.\n",
-        pluralize(tests.len(), "plan")
-    ))?;
-    Ok(Exit::from_verdict(Verdict::merge(verdicts)))
+    Ok(case)
 }
