@@ -126,7 +126,7 @@ fn table_sets_apart_an_error_during_an_outage() {
     env.assert_succeeds(
         "cp -r $FIXTURES/unobserved/long-outage/. .
          sed -i 's/assert time.*/raise/' t.py
-         sed -i 's/seeds = 40/seeds = 1/' campaign.toml",
+         sed -i 's/seeds = 40/seeds = 2/' campaign.toml",
     );
 
     env.assert_prints(
@@ -139,7 +139,7 @@ fn table_sets_apart_an_error_during_an_outage() {
     env.assert_prints(
         "cat c.md",
         0,
-        "| server | partition | not tried | not tried | error 1/1 \\[1\\] |",
+        "| server | partition | not tried | error 1/1 \\[1\\] | not tried |",
     );
 }
 
