@@ -22,7 +22,7 @@ const LOAD_TIME_SLICES: f64 = 1_000_000.0;
 /// a cluster may need that time again.
 const WORK_PER_WARM_UP: f64 = 5.0;
 
-/// The number of files in a directory that are told apart. With more, a fault follows any of them.
+/// The maximum number of file names per directory and operation that count as separate events.
 const MAX_NAMES_PER_DIRECTORY: usize = 8;
 
 const MAX_LISTED_TIMEOUTS: usize = 6;
