@@ -108,7 +108,7 @@ fn campaign_finds_a_server_that_forgets() {
 
     let text = &output.stdout;
     assert_eq!(output.exit_code, Some(1), "{output}");
-    assert!(text.contains("stale-read: 2 runs"), "{text}");
+    assert!(text.contains("stale-read under kill: 2 runs"), "{text}");
 }
 
 /// Asserts that the starter, with one edit to `file`, gives `unknown` and mentions `expected`.
