@@ -196,8 +196,10 @@ impl RunTask {
         dir: &Path,
         executor: &mut Executor,
     ) -> Result<Diagnosis, FatalError> {
+        let has_load_of_baseline =
+            record.injection.is_some() || (record.event.is_some() && self.profile.is_some());
         let questions = Questions {
-            needs_faults: record.injection.is_none() || record.effective_faults().is_empty(),
+            needs_faults: !has_load_of_baseline || record.effective_faults().is_empty(),
             is_only_late: self.has_own_recovery,
             end: self.end,
         };

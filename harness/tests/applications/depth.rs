@@ -103,7 +103,7 @@ fn command_is_a_fault_that_has_a_row_and_replays_and_shrinks() {
         1,
         "lost-element\n\
          Fails with command\n\
-         compact command failed 1/1",
+         compact command not tried failed 1/1",
     );
 
     let run = "$(dirname $(grep -l lost-element c/runs/*/verdict.json))";

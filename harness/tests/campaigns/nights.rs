@@ -85,7 +85,7 @@ fn table_is_completed_over_several_nights_unless_a_seed_is_given() {
     env.assert_prints(
         &format!("{CAMPAIGN} --out b --compare a"),
         0,
-        "store power passed 1/1 (20...) ... tested by earlier campaigns",
+        "store power not tried not tried passed 1/1 (20...) ... tested by earlier campaigns",
     );
     env.assert_exits(&format!("{CAMPAIGN} --out c --compare b --seed 1"), 3);
 

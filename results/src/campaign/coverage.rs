@@ -197,7 +197,7 @@ fn find_rows(
         }
     }
 
-    // At most every second run is a harsh one, which has no row.
+    // At most every second run is an aimed or a harsh one, which has no row.
     let has_other_runs = injected_count < runs.len() || runs.len() < 2;
     let needed_runs = needed_count as u64 * if has_other_runs { 2 } else { 1 };
     (

@@ -12,7 +12,7 @@ use crate::options::{NemesisTarget, RunOptions};
 use crate::random::{RandomStream, Seed};
 
 /// The mean length of the faults in the first run. Most systems fail over within 10 s.
-const FIRST_OUTAGE_S: f64 = 12.0;
+pub(super) const FIRST_OUTAGE_S: f64 = 12.0;
 /// Its range in later runs.
 const OUTAGE_RANGE_S: (f64, f64) = (3.0, 40.0);
 /// The usual and the minimum length of a run, as multiples of the length of a fault.

@@ -1,11 +1,16 @@
-//! The search for bugs in servers, stores and applications. Simple runs alternate with those of
-//! `harsh`. They begin with each single fault of `sweep`, and four kinds then take turns:
+//! The search for bugs in servers, stores and applications.
 //!
-//! - One fault that is repeated on one role.
-//! - Faults just after an event, such as a rename (Gao et al., *Coverage Guided Fault Injection for
-//!   Cloud Systems*, 2023).
+//! Under a workload, it begins with dense runs, each of which has many short faults of one kind.
+//! Those of `sweep` hit one role, and the aimed ones follow one kind of event, such as a rename
+//! (Gao et al., *Coverage Guided Fault Injection for Cloud Systems*, 2023). The runs of `harsh` are
+//! in between. The user's own tests wait out every fault, so they begin with single ones.
+//!
+//! After the first runs of `sweep`, four kinds of simple run take turns:
+//!
+//! - Its other runs.
+//! - Further aimed faults.
 //! - Combinations of short faults, as in `swarm`.
-//! - The single faults again, at new times.
+//! - Its first runs again, at new times.
 //!
 //! Each run depends only on its number, and not on the results of the others.
 
@@ -16,7 +21,7 @@ use super::guidance::pair_name;
 use super::plan::MatrixCell;
 use super::profile::Profile;
 use super::swarm::{self, log_uniform};
-use super::sweep::Injection;
+use super::sweep::{Injection, SHORT_S};
 use crate::fault::Fault;
 use crate::loader::scenarios::resolve_scenario;
 use crate::options::{NemesisTarget, RunOptions};
@@ -24,12 +29,21 @@ use crate::random::{RandomStream, Seed};
 use crate::workload::scenario::{Layout, Scenario, TaskPhase, Transport};
 
 const KINDS_OF_RUN: usize = 4;
-/// One in this many runs is harsh, for a cluster and for a single node.
-const CLUSTER_HARSH_PERIOD: u32 = 2;
-const SINGLE_NODE_HARSH_PERIOD: u32 = 4;
-/// At first, one in this many harsh runs gives way to an aimed one, up to this number of them.
-const HARSH_TURNS_PER_AIM: u32 = 3;
+/// The length of the cycle in which simple runs alternate with aimed and harsh ones.
+const CYCLE: u32 = 4;
+/// The number of cycles that have an aimed run.
 const MAX_EARLY_AIMS: usize = 6;
+/// The number of restarts that an aimed run should cause, and its minimum number of faults.
+const AIMED_RESTARTS: f64 = 14.0;
+const MIN_AIMED_FAULTS: f64 = 4.0;
+
+/// The kind of a run, with the number of earlier runs of that kind.
+#[derive(Clone, Copy)]
+enum Turn {
+    Simple(u32),
+    EarlyAim(u32),
+    Harsh(u32),
+}
 
 /// A fault just after an event.
 #[derive(Clone, Copy)]
@@ -112,15 +126,13 @@ impl<'a> Search<'a> {
     /// Returns the run with this `number`.
     pub(super) fn draw(&self, number: u32) -> Draw {
         let seed = self.seed.nth(number.into());
-        let mut draw = match self.harsh_period() {
-            Some(period) if number % period == period - 1 => {
-                let turn = number / period;
-                self.draw_early_aim(turn, seed)
-                    .unwrap_or_else(|| self.keep_fixed(&self.draw_harsh(turn, seed)))
-                    .into()
-            }
-            Some(period) => self.draw_simple(number - number / period, seed),
-            None => self.draw_simple(number, seed),
+        let mut draw = match self.turn(number) {
+            Turn::Simple(turn) => self.draw_simple(turn, seed),
+            Turn::Harsh(turn) => self.keep_fixed(&self.draw_harsh(turn, seed)).into(),
+            Turn::EarlyAim(turn) => self
+                .draw_aimed(turn as usize, seed, &mut seed.stream("search"))
+                .expect("an early aim exists")
+                .into(),
         };
 
         // The verdict is known from the first violation on.
@@ -128,52 +140,66 @@ impl<'a> Search<'a> {
         draw
     }
 
-    /// Returns `n` if every `n`th run is harsh. The user's own tests get no harsh runs, because
-    /// they may give up after a long outage, and decide their own load.
-    fn harsh_period(&self) -> Option<u32> {
-        if self.layout.transport.is_none() || self.scenario.is_scripted() {
-            None
-        } else if self.cell.options.node_count > 1 {
-            Some(CLUSTER_HARSH_PERIOD)
-        } else {
-            Some(SINGLE_NODE_HARSH_PERIOD)
+    /// Returns whether operations keep arriving whatever happens to them, so that one run can take
+    /// many faults. Tests and scripts decide their own load, and may give up after a long outage.
+    pub(super) fn has_steady_load(&self) -> bool {
+        self.layout.transport.is_some() && !self.scenario.is_scripted()
+    }
+
+    /// Returns the kind of the run with this `number`.
+    ///
+    /// The second run of an early cycle is aimed, and that of a later one harsh on a cluster. The
+    /// fourth is harsh.
+    fn turn(&self, number: u32) -> Turn {
+        if !self.has_steady_load() {
+            return Turn::Simple(number);
+        }
+
+        let is_cluster = self.cell.options.node_count > 1;
+        let early_aims = self.early_aim_count() as u32;
+
+        let count_before = |end: u32| {
+            let seconds = (end + CYCLE - 2) / CYCLE;
+            let aimed = seconds.min(early_aims);
+            let late_seconds = seconds.saturating_sub(MAX_EARLY_AIMS as u32);
+            let harsh = end / CYCLE + if is_cluster { late_seconds } else { 0 };
+            (aimed, harsh)
+        };
+        let (aimed, harsh) = count_before(number);
+        match count_before(number + 1) {
+            (more, _) if more > aimed => Turn::EarlyAim(aimed),
+            (_, more) if more > harsh => Turn::Harsh(harsh),
+            _ => Turn::Simple(number - aimed - harsh),
         }
     }
 
-    /// Returns the aimed run that replaces this turn of the harsh runs, if one does. A slow server
-    /// would otherwise spend its whole budget before the first.
-    fn draw_early_aim(&self, harsh_turn: u32, seed: Seed) -> Option<RunOptions> {
-        let turn = (harsh_turn / HARSH_TURNS_PER_AIM) as usize;
-        let is_due = harsh_turn % HARSH_TURNS_PER_AIM == 2 && turn < self.early_aim_count();
-        is_due.then(|| self.draw_aimed(turn, seed, &mut seed.stream("search")))?
-    }
-
     fn early_aim_count(&self) -> usize {
-        match self.harsh_period() {
-            Some(_) => self.aims().len().min(MAX_EARLY_AIMS),
-            None => 0,
+        if self.has_steady_load() {
+            self.aims().len().min(MAX_EARLY_AIMS)
+        } else {
+            0
         }
     }
 
     /// Returns the simple run with this `number`.
     fn draw_simple(&self, number: u32, seed: Seed) -> Draw {
         let random = &mut seed.stream("search");
-        let (repeated, single): (Vec<_>, Vec<_>) = self
+        let (deferred, first): (Vec<_>, Vec<_>) = self
             .injections()
             .into_iter()
-            .partition(|injection| self.is_deferred(injection.pattern, &injection.role));
+            .partition(|injection| injection.pattern == self.deferred_pattern());
 
-        let draw = match (number as usize).checked_sub(single.len()) {
-            None => self.take_turn(&single, number as usize, random),
+        let draw = match (number as usize).checked_sub(first.len()) {
+            None => self.take_turn(&first, number as usize, random),
             Some(index) => {
                 let turn = index / KINDS_OF_RUN;
                 match index % KINDS_OF_RUN {
-                    0 => self.take_turn(&repeated, turn, random),
+                    0 => self.take_turn(&deferred, turn, random),
                     1 => self
                         .draw_aimed(self.early_aim_count() + turn, seed, random)
                         .map(Draw::from),
                     2 => None,
-                    _ => self.take_turn(&single, single.len() + turn, random),
+                    _ => self.take_turn(&first, first.len() + turn, random),
                 }
             }
         };
@@ -230,13 +256,23 @@ impl<'a> Search<'a> {
     fn draw_aimed(&self, turn: usize, seed: Seed, random: &mut RandomStream) -> Option<RunOptions> {
         let aims = self.aims();
         let aim = aims[turn.checked_rem(aims.len())?];
-        Some(self.keep_fixed(&RunOptions {
+        let mut drawn = RunOptions {
             nemesis: vec![aim.fault],
             nemesis_after: Some(aim.event.to_owned()),
             nemesis_target: vec![aim.target],
             explore: None,
             ..self.draw_combination(seed, random)
-        }))
+        };
+
+        if self.has_steady_load() {
+            // Restarts cost the most, so faults are rarer if there are more nodes.
+            let count = (AIMED_RESTARTS / drawn.node_count as f64).max(MIN_AIMED_FAULTS);
+            // A third of each period is downtime.
+            let period_s = drawn.time_limit / count;
+            drawn.nemesis_interval = round(period_s * 2.0 / 3.0);
+            drawn.nemesis_duration = Some(round(period_s / 3.0).min(SHORT_S));
+        }
+        Some(self.keep_fixed(&drawn))
     }
 
     /// Returns the number of pairs of an event and a fault.
@@ -247,7 +283,8 @@ impl<'a> Search<'a> {
             .count()
     }
 
-    /// Returns each pair of an event and a fault. Crashes also hit a majority and all nodes.
+    /// Returns each pair of an event and a fault, the most telling first. Crashes also hit a
+    /// majority and all nodes.
     fn aims(&self) -> Vec<Aim<'a>> {
         use NemesisTarget::{All, Majority, Node};
 
@@ -276,13 +313,17 @@ impl<'a> Search<'a> {
             }
         }
 
-        // A crash between the steps of a change, such as a snapshot, comes first.
+        // A crash between the steps of a change, such as a snapshot, comes first. A power loss
+        // includes a kill, and no replica can repair one that hits all nodes.
+        let has_replicas = self.layout.transport.is_some() && self.has_target(All);
+        let best_target = if has_replicas { All } else { Node };
         self.seed.stream("search/aims").shuffle(&mut aims);
         aims.sort_by_key(|aim| {
             let is_step = aim.event.contains(": rename ") || aim.event.contains(": truncate ");
             let name = pair_name(aim.fault.as_str(), aim.event);
             let was_tried = self.cell.guidance.tried_pairs.contains(&name);
-            (was_tried, !is_crash(aim.fault), !is_step)
+            let is_milder = aim.fault != Fault::Power || aim.target != best_target;
+            (was_tried, !is_crash(aim.fault), !is_step, is_milder)
         });
         aims
     }

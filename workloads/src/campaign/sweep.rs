@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use toml::{Table, toml};
 
 use super::calibration::round;
+use super::harsh::FIRST_OUTAGE_S;
 use super::search::{Search, is_crash};
 use super::swarm::{draw_one, log_uniform};
 use crate::fault::{Fault, ProcessState};
@@ -20,8 +21,9 @@ use crate::workload::scenario::{Role, Target};
 
 /// The role of the clients that have no name.
 const CLIENT: &str = "client";
+const MIN_REPETITIONS: u64 = 3;
 const MAX_REPETITIONS: u64 = 8;
-const SHORT_S: f64 = 1.0;
+pub(super) const SHORT_S: f64 = 1.0;
 /// The first length of a long fault, which outlasts common leases.
 const LONG_S: f64 = 40.0;
 const MIN_LONG_S: f64 = 4.0;
@@ -38,7 +40,7 @@ pub enum Pattern {
     Short,
     /// One fault that outlasts timeouts.
     Long,
-    /// Several short faults.
+    /// Several short faults. The first such run may end with a long one.
     Repeated,
 }
 
@@ -64,9 +66,13 @@ struct RoleTargets {
     targets: Vec<Target>,
 }
 
+fn stops_process(fault: Fault) -> bool {
+    fault.definition().process_state == ProcessState::Down
+}
+
 impl Search<'_> {
-    /// Returns the single faults, followed by the repeated ones. Each kind of fault gets a turn
-    /// before any gets its next role. Those that earlier campaigns have tested come last.
+    /// Returns the faults of each role, in the order of their patterns. Each kind of fault gets a
+    /// turn before any gets its next role. Those that earlier campaigns have tested come last.
     pub(super) fn injections(&self) -> Vec<Injection> {
         if ["nemesis", "nemesis_after", "nemesis_target"]
             .iter()
@@ -75,19 +81,18 @@ impl Search<'_> {
             return Vec::new();
         }
 
+        let is_single_server = self.has_steady_load() && self.layout.node_count == 1;
         let mut ordered = BTreeMap::new();
         for &fault in &self.faults {
             for (turn, role) in self.roles(fault).into_iter().enumerate() {
-                for (pass, &pattern) in self.patterns(fault, &role.name).iter().enumerate() {
-                    // A power loss includes a kill, which is harsher than a restart.
-                    let is_milder = fault == Fault::Kill || fault.is_graceful();
-                    let key = (
-                        self.is_deferred(pattern, &role.name),
-                        pass,
-                        turn,
-                        is_milder,
-                        fault,
-                    );
+                for (pass, &pattern) in self.patterns(fault).iter().enumerate() {
+                    // A power loss includes a kill, which is harsher than a restart. While the only
+                    // server is paused, nothing happens.
+                    let is_milder = fault == Fault::Kill
+                        || fault.is_graceful()
+                        || (fault == Fault::Pause && is_single_server);
+                    let is_deferred = pattern == self.deferred_pattern();
+                    let key = (is_deferred, pass, turn, is_milder, fault);
                     ordered.insert(
                         key,
                         Injection {
@@ -112,28 +117,39 @@ impl Search<'_> {
         role == CLIENT && self.layout.transport.is_some()
     }
 
-    /// Returns whether an injection waits until all the others have been tried.
-    pub(super) fn is_deferred(&self, pattern: Pattern, role: &str) -> bool {
-        pattern == Pattern::Repeated && !self.is_workload_client(role)
+    /// Returns the pattern that waits until all the others have been tried.
+    pub(super) fn deferred_pattern(&self) -> Pattern {
+        if self.has_steady_load() {
+            Pattern::Short
+        } else {
+            Pattern::Repeated
+        }
     }
 
-    /// Returns the patterns of a fault, the most telling first. A crash does its harm at once,
-    /// and other faults by outlasting a timeout.
-    fn patterns(&self, fault: Fault, role: &str) -> &'static [Pattern] {
+    /// Returns the patterns of a fault, the most telling first. A crash does its harm at once, and
+    /// other faults by outlasting a timeout.
+    fn patterns(&self, fault: Fault) -> &'static [Pattern] {
         use Pattern::{Long, Repeated, Short};
 
         if self.cell.is_fixed("nemesis_duration") || fault == Fault::Command {
-            &[Short, Repeated]
-        } else if self.is_workload_client(role) {
-            &[Repeated, Long, Short]
+            &[Repeated, Short]
         } else if fault.causes_disk_errors() {
             // A short one may end before the program needs a new block.
             &[Long]
-        } else if fault.definition().process_state == ProcessState::Down {
+        } else if self.has_steady_load() {
+            &[Repeated, Long, Short]
+        } else if stops_process(fault) {
             &[Short, Long, Repeated]
         } else {
             &[Long, Short, Repeated]
         }
+    }
+
+    /// Returns whether the first repetitions of a fault end with one that outlasts a timeout.
+    fn ends_with_outage(&self, injection: &Injection) -> bool {
+        self.patterns(injection.fault).contains(&Pattern::Long)
+            && !stops_process(injection.fault)
+            && !self.is_workload_client(&injection.role)
     }
 
     /// Returns the roles that `fault` can hit.
@@ -227,9 +243,12 @@ impl Search<'_> {
         let mut options = self.cell.options_without_faults();
 
         let is_client = self.is_workload_client(&role.name);
+        let is_opening = is_first && self.has_steady_load();
         let count = match injection.pattern {
             Pattern::Repeated if is_client => MAX_REPETITIONS,
-            Pattern::Repeated => random.between(3, MAX_REPETITIONS),
+            // Each restart costs about as much as a whole short run.
+            Pattern::Repeated if is_opening && stops_process(injection.fault) => MIN_REPETITIONS,
+            Pattern::Repeated => random.between(MIN_REPETITIONS, MAX_REPETITIONS),
             Pattern::Short | Pattern::Long => 1,
         };
         let slot_s = self.stretch * self.profile.work_s_with(injection.fault) / count as f64;
@@ -247,10 +266,16 @@ impl Search<'_> {
             }
         };
 
+        let closing_s = (is_opening && count > 1 && self.ends_with_outage(injection))
+            .then(|| self.make_room(&mut options, FIRST_OUTAGE_S));
+        // The closing outage must start while there is still work to do.
+        let spacing_s = slot_s * if closing_s.is_some() { 2.0 / 3.0 } else { 1.0 };
+
         let mut tables = Vec::new();
         for slot in 0..count {
+            let for_s = closing_s.filter(|_| slot + 1 == count).unwrap_or(for_s);
             // The work of another seed may end a little earlier.
-            let at_s = slot_s * (slot as f64 + 0.05 + 0.85 * random.next_f64());
+            let at_s = spacing_s * (slot as f64 + 0.05 + 0.85 * random.next_f64());
             let mut table = self.fault_table(injection.fault, target, round(at_s), round(for_s));
             if is_first && injection.fault.loses_unsynced_data() && self.profile.has_syncs() {
                 table.insert("at_sync".to_owned(), true.into());

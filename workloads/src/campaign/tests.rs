@@ -188,17 +188,19 @@ fn options_for_profile(keys: &str, profile: Profile) -> Vec<RunOptions> {
         .collect()
 }
 
-/// Returns the runs of a search, without the harsh ones.
+/// Returns the runs of a search that belong to the table of roles and faults, or are combined.
 fn simple_options() -> Vec<RunOptions> {
     searched_options("").into_iter().step_by(2).collect()
 }
 
 #[test]
-fn slow_server_gets_an_aimed_fault_within_twelve_runs() {
+fn slow_server_gets_many_aimed_faults_in_its_second_run() {
     let runs = searched_options("");
 
     let aimed = runs[..12].iter().filter(|run| run.nemesis_after.is_some());
-    assert_eq!(aimed.count(), 2);
+    assert_eq!(aimed.count(), 3);
+    let period_s = runs[1].nemesis_interval + runs[1].nemesis_duration.expect("a duration");
+    assert!(runs[1].nemesis_after.is_some() && 4.0 * period_s <= runs[1].time_limit);
 }
 
 #[test]
@@ -220,7 +222,7 @@ fn runs_are_longer_if_the_first_operation_succeeds_late() {
 }
 
 #[test]
-fn every_second_run_on_a_cluster_has_many_long_faults() {
+fn harsh_runs_on_a_cluster_have_many_long_faults() {
     let runs = searched_options("");
 
     let mut op_counts = Vec::new();
@@ -232,14 +234,14 @@ fn every_second_run_on_a_cluster_has_many_long_faults() {
         op_counts.push(options.rate * options.time_limit);
     }
     assert_eq!(op_counts.len(), 90 - 6, "six give way to aimed runs");
-    assert!(op_counts[..4].iter().any(|count| *count > 5000.0));
+    assert!(op_counts.iter().any(|count| *count > 5000.0));
     assert!(op_counts.iter().all(|count| *count < 21_000.0));
 }
 
 #[test]
 fn tries_every_aim_before_repeating_one() {
     // Each of the three events gets a pause, and a kill with three targets.
-    let aims: BTreeSet<_> = simple_options()
+    let aims: BTreeSet<_> = searched_options("")
         .into_iter()
         .filter_map(|options| {
             Some((
@@ -254,33 +256,38 @@ fn tries_every_aim_before_repeating_one() {
     assert_eq!(aims.len(), 12);
 }
 
-#[test]
-fn single_faults_come_first_and_fit_into_their_runs() {
-    // Two processes and the leader are killed and paused, all nodes killed, and a client paused.
-    let single_count = 2 * (3 * 2 + 2);
-    let mut runs = simple_options();
-    // Only the repeated pauses of a client come early.
-    let has_many = |options| resolve_scenario(options).unwrap().faults.len() > 3;
-    let early = runs[..4].iter().position(has_many).unwrap();
-    runs.remove(early);
-
-    let mut lengths = BTreeSet::new();
-    for options in &runs[..single_count] {
-        assert_eq!(options.nemesis, []);
-        let [_own, added] = &resolve_scenario(options).unwrap().faults[..] else {
-            panic!("expected one more fault")
-        };
-        let FaultStart::Seconds(at_s) = &added.start else {
+/// Returns the start and the length of each fault that the campaign has added to the scenario.
+fn added_faults(options: &RunOptions) -> Vec<(f64, f64)> {
+    let mut faults = Vec::new();
+    for added in &resolve_scenario(options).unwrap().faults[1..] {
+        let (FaultStart::Seconds(at_s) | FaultStart::Sync(at_s)) = &added.start else {
             panic!("expected a time")
         };
         let FaultEnd::Seconds(for_s) = &added.end else {
             panic!("expected a duration")
         };
-        assert!(*at_s < 12.0 && at_s + for_s < options.time_limit);
-        lengths.insert(*for_s as u32);
+        faults.push((*at_s, *for_s));
     }
-    assert_eq!(lengths, [1, 40].into());
-    assert!(resolve_scenario(&runs[single_count]).unwrap().faults.len() > 3);
+    faults
+}
+
+#[test]
+fn dense_runs_precede_long_faults_and_all_fit_into_their_runs() {
+    // Two processes and the leader are killed and paused, all nodes killed, and a client paused.
+    let row_count = 3 * 2 + 2;
+    let runs = simple_options();
+
+    for (number, options) in runs[..2 * row_count].iter().enumerate() {
+        let faults = added_faults(options);
+        let (at_s, for_s) = faults[faults.len() - 1];
+        assert_eq!(options.nemesis, []);
+        assert!(at_s < 12.0 && at_s + for_s < options.time_limit);
+        if number < row_count {
+            assert!(faults.len() >= 3 && faults[0].1 <= 1.0, "{faults:?}");
+        } else {
+            assert_eq!((faults.len(), for_s), (1, 40.0));
+        }
+    }
 }
 
 #[test]

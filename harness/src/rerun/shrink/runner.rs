@@ -212,10 +212,14 @@ fn search(
 /// returns false, and the original run is the best one again.
 fn confirm(runner: &mut CandidateRunner<'_>, shrinker: &mut Shrinker) -> Result<bool, FatalError> {
     let deadline = runner.deadline.take();
+    let mut fatal_error = None;
     let is_confirmed = shrinker.restore_recovery(&mut |plan, _| {
         let run = runner.try_candidate(plan, "full recovery", usize::MAX);
-        Some(run.ok()?.outcome)
+        Some(run.map_err(|error| fatal_error = Some(error)).ok()?.outcome)
     });
+    if let Some(error) = fatal_error {
+        return Err(error);
+    }
     if !is_confirmed {
         runner.executor.check_signal()?;
         runner.try_candidate(shrinker.best(), "original run", usize::MAX)?;
