@@ -44,12 +44,25 @@ impl CounterChecker<'_> {
             summary += " No subset of the indeterminate adds gives that total.";
         }
 
-        let kind = if value < low {
-            AnomalyKind::LostAdd
+        let kind = if (low..=high).contains(&value) {
+            AnomalyKind::UnexplainedTotal
         } else {
-            AnomalyKind::PhantomAdd
+            self.classify_total(value, value < low)
         };
         new_violation(kind, summary, reads.iter().copied())
+    }
+
+    /// Returns the kind for a total that is too low, or else too high. A lost decrement raises a
+    /// total just as a repeated increment does.
+    pub(super) fn classify_total(&self, value: i128, is_too_low: bool) -> AnomalyKind {
+        let only_grows = self.attempted.negative == 0;
+        if only_grows && is_too_low {
+            AnomalyKind::LostAdd
+        } else if only_grows || value > self.attempted.positive {
+            AnomalyKind::PhantomAdd
+        } else {
+            AnomalyKind::UnexplainedTotal
+        }
     }
 
     /// Formats references to final reads, as in "n2's final read (op 705)".

@@ -276,6 +276,7 @@ impl<'a> CounterChecker<'a> {
         let low = local.positive.saturating_add(self.attempted.negative);
         let high = self.attempted.positive.saturating_add(local.negative);
 
+        let kind = self.classify_total(value, value < low);
         if value < low {
             let summary = format!(
                 "{}, expected at least {low} given the adds that this node had already \
@@ -283,14 +284,14 @@ impl<'a> CounterChecker<'a> {
                 self.describe_read(op, value)
             );
             self.out_of_bounds
-                .push_with(|| new_violation(AnomalyKind::LostAdd, summary, [op]));
+                .push_with(|| new_violation(kind, summary, [op]));
         } else if value > high {
             let summary = format!(
                 "{}, expected at most {high} given the adds that had started by then.",
                 self.describe_read(op, value)
             );
             self.out_of_bounds
-                .push_with(|| new_violation(AnomalyKind::PhantomAdd, summary, [op]));
+                .push_with(|| new_violation(kind, summary, [op]));
         }
     }
 

@@ -272,12 +272,12 @@ fn summary_reports_range_of_possible_totals() {
     );
     insta::assert_snapshot!(
         summary(&[6, -2], 9),
-        @"Lost updates: n0's final read (op 11) returned 9, expected 10 to 18 (12 from \
+        @"Unexplained total: n0's final read (op 11) returned 9, expected 10 to 18 (12 from \
           acknowledged adds, plus -2 to 6 from indeterminate adds)."
     );
     insta::assert_snapshot!(
         summary(&[6], 15),
-        @"Unexpected total: n0's final read (op 9) returned 15, expected 12 to 18 (12 from \
+        @"Unexplained total: n0's final read (op 9) returned 15, expected 12 to 18 (12 from \
           acknowledged adds, plus 0 to 6 from indeterminate adds). No subset of the indeterminate \
           adds gives that total."
     );
