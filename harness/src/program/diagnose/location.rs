@@ -34,6 +34,13 @@ const LIBRARY_PATH_PARTS: &[&str] = &[
     "<",
 ];
 
+/// The top directories of Go's standard library. With `-trimpath`, its paths start with these, and
+/// those of a program with the name of its module.
+const GO_STANDARD_DIRS: &str = "archive bufio bytes cmp compress container context crypto database \
+    debug embed encoding errors expvar flag fmt go hash html image index internal io iter log maps \
+    math mime net os path plugin reflect regexp runtime slices sort strconv strings structs sync \
+    syscall testing text time unicode unique vendor weak";
+
 /// A line of a source file. It is displayed as `FILE:LINE`, without directories.
 pub(super) struct Location {
     pub(super) path: String,
@@ -61,7 +68,16 @@ impl fmt::Display for Location {
 
 /// Returns whether a source file belongs to a runtime or a library.
 pub(super) fn is_library_path(path: &str) -> bool {
-    LIBRARY_PATH_PARTS.iter().any(|part| path.contains(part))
+    LIBRARY_PATH_PARTS.iter().any(|part| path.contains(part)) || is_trimmed_go_library(path)
+}
+
+fn is_trimmed_go_library(path: &str) -> bool {
+    let Some((top, rest)) = path.split_once('/') else {
+        return false;
+    };
+    let file = rest.split(':').next().unwrap_or(rest);
+    matches!(file.rsplit_once('.'), Some((_, "go" | "s")))
+        && GO_STANDARD_DIRS.split(' ').any(|dir| dir == top)
 }
 
 /// Returns the part of `path` after its last slash.
@@ -104,6 +120,20 @@ fn parse_addr2line(text: &str) -> Option<Location> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn trimmed_paths_of_go_are_told_apart() {
+        for path in [
+            "runtime/asm_amd64.s",
+            "net/http/server.go",
+            "a.org/b@v1.0.0/c.go",
+        ] {
+            assert!(is_library_path(path), "{path}");
+        }
+        for path in ["raft/log/log.go", "example.com/net/a.go", "net/peer.py"] {
+            assert!(!is_library_path(path), "{path}");
+        }
+    }
 
     #[test]
     fn source_line_is_the_innermost_one_of_the_program() {
