@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::campaign::{CampaignDir, CampaignDocument, MANIFEST_FILE, Records};
 use crate::document::{
-    ClassDocument, GradeDocument, ItemCause, Record, Submission, VerdictDocument,
+    ClassDocument, GradeDocument, ItemCause, ItemResult, Record, Submission, VerdictDocument,
 };
 use crate::exit::Exit;
 use crate::run_dir::names::REPLACED_DIR;
@@ -48,6 +48,16 @@ impl CommandOutcome {
         Self {
             dir: run.run_dir.clone().into(),
             document: ResultDocument::Run(Box::new(run.clone())),
+        }
+    }
+
+    /// Adds the sequence of messages to the failed runs that were stored without one, as far as
+    /// their recordings still exist.
+    pub fn add_sequences(&mut self) {
+        match &mut self.document {
+            ResultDocument::Run(run) => add_sequence(run),
+            ResultDocument::Grade(grade) => add_item_sequences(&mut grade.items),
+            ResultDocument::Class(_) | ResultDocument::Campaign(..) => {}
         }
     }
 
@@ -101,6 +111,23 @@ impl CommandOutcome {
             return Err(RunDirError::NoResult { path: dir });
         };
         Ok(Self { dir, document })
+    }
+}
+
+fn add_item_sequences(items: &mut [ItemResult]) {
+    for item in items {
+        item.runs.iter_mut().for_each(add_sequence);
+        add_item_sequences(&mut item.items);
+    }
+}
+
+fn add_sequence(run: &mut VerdictDocument) {
+    if run.evidence.sequence.is_empty()
+        && run.primary_anomaly().is_some()
+        && let Ok(dir) = RunDir::open(run.run_dir.as_ref())
+    {
+        // Without its recording, a report shows the witness alone.
+        let _ = dir.add_sequence(run);
     }
 }
 

@@ -1,9 +1,11 @@
 //! Renders the report of one result, with links to the results that contain it.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use axum::http::StatusCode;
 use results::campaign::CampaignDir;
+use results::document::Submission;
 use results::outcome::{
     CLASS_FILE, CommandOutcome, GRADE_FILE, ResultDocument, STAFF_REPORT_FILE, enter_progress,
 };
@@ -20,7 +22,7 @@ use crate::run::report::{own_command, report_page};
 
 /// Renders the page at the URL path `path`, which must lead to a report inside the store.
 pub(super) fn render(
-    live: &LiveIndex,
+    live: &Arc<LiveIndex>,
     path: &str,
     query: &DashboardQuery,
     settings: &Settings,
@@ -47,7 +49,10 @@ pub(super) fn render(
                 return not_found();
             };
             navigation.related = vec![link("Back to the result", &LinkBase::default().url(path))];
-            CommandOutcome::open(&before).map(|before| comparison_page(&before, &outcome))
+            let to_root = PathBuf::from_iter(Path::new(path).iter().skip(1).map(|_| ".."));
+            let before_url = LinkBase::new(to_root).url(Path::new(&query.before).join(REPORT_FILE));
+            let urls = [before_url.as_str(), REPORT_FILE];
+            CommandOutcome::open(&before).map(|before| comparison_page(&before, &outcome, urls))
         }
         Ok(outcome) if navigation.is_live => {
             navigation.related = related_pages(root, &outcome, is_staff);
@@ -120,6 +125,7 @@ fn render_outcome(
     settings: &Settings,
 ) -> Result<HtmlPage, RunDirError> {
     own_command::restore(&mut outcome, settings);
+    outcome.add_sequences();
     let base = LinkBase::default();
     match &outcome.document {
         ResultDocument::Grade(grade) if is_staff && grade.has_staff_page() => {
@@ -153,8 +159,9 @@ fn render_running(
 
 /// Returns the link that compares the result in `dir`, whose page is at `path`, with the previous
 /// one of its kind.
-fn link_to_comparison(live: &LiveIndex, dir: &Path, path: &str) -> Option<(String, String)> {
+fn link_to_comparison(live: &Arc<LiveIndex>, dir: &Path, path: &str) -> Option<(String, String)> {
     let relative = dir.strip_prefix(&live.root).ok()?.to_str()?;
+    live.refresh();
     let previous = live.index.previous(relative.trim_end_matches('/')).ok()??;
     let url = LinkBase::default().url(path) + &DashboardQuery::comparison_url(&previous);
     Some(link("Compare with the previous", &url))
@@ -186,7 +193,7 @@ fn link_to_batch(root: &Path, dir: &Path) -> Option<(String, String)> {
             .nth(2)
             .is_some_and(|grandparent| grandparent.join(CLASS_FILE).is_file());
         let label = match dir.file_name() {
-            Some(name) if is_submission => name.display().to_string(),
+            Some(name) if is_submission => Submission::name_of_dir(&name.to_string_lossy()),
             _ => "Grade".to_owned(),
         };
         let has_staff_page = dir.join(STAFF_REPORT_FILE).is_file();

@@ -130,7 +130,9 @@ fn failure_cause(run: &VerdictDocument) -> String {
     };
     match &key.location {
         Some(location) if key.is_crash() => location.clone(),
-        _ => format!("{}: {key}", run.workload),
+        _ => run
+            .find_refusal()
+            .unwrap_or_else(|| format!("{}: {key}", run.workload)),
     }
 }
 

@@ -12,8 +12,8 @@ use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use results::run_dir::walk_tree;
 use results::run_dir::{
-    PROGRAMS_ARCHIVE, PROGRAMS_DIR, REMOVED_FILE, disk_usage, open_regular_file, remove_tree,
-    trim_to_size,
+    PROGRAMS_ARCHIVE, PROGRAMS_DIR, REMOVED_FILE, WORKSPACE_NAME, disk_usage, open_regular_file,
+    remove_tree, trim_to_size,
 };
 use results::untrusted::UntrustedDir;
 use sandbox::lookup;
@@ -25,9 +25,6 @@ use super::upload::MAX_BYTES;
 use crate::os::list_dir;
 use crate::program::sandbox_policy::SUBMISSION_MARKER_EXTENSION;
 use crate::program::{Program, Settings};
-
-/// The name of the workspace. A replay recognizes the recorded paths by it.
-const WORKSPACE_NAME: &str = "splitbrain-submission";
 
 /// Returns the directory in which a worker stages its submission, or `None` in another process.
 pub(crate) fn workspace_dir(settings: &Settings) -> Option<PathBuf> {

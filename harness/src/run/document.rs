@@ -58,6 +58,10 @@ pub(super) fn write_verdict(
     warnings.extend(describe_skips(&base.checks));
     warnings.extend(run.reproducibility.warnings);
     warnings.extend(run.hints);
+    if base.verdict == Verdict::Invalid {
+        // It limits what a pass shows, and explains no failure.
+        warnings.retain(|warning| !warning.contains(vtime::SHALLOW_EXPLORATION));
+    }
 
     let is_complete = base.is_complete() && base.circumstances.error.is_none();
     let replayable = run.reproducibility.determinism == DeterminismLevel::Exact && is_complete;
@@ -107,7 +111,8 @@ pub(super) fn write_verdict(
     };
 
     add_evidence(&mut document, run.stacks, &run.switches);
-    add_faults(&mut document, plan, directory);
+    // A line that is too long to be read must not cost the run its verdict.
+    let _ = directory.add_account(&mut document);
     setup::describe(&mut document, plan, scenario, settings);
     if let Some(project) = &program.cluster_dir {
         super::source_lines::quote(&mut document, project, settings);
@@ -115,14 +120,6 @@ pub(super) fn write_verdict(
 
     save_verdict(&mut document, directory);
     document
-}
-
-/// Lists the faults before the failure of a server.
-fn add_faults(document: &mut VerdictDocument, plan: &Plan, directory: &RunDir) {
-    if plan.layout.has_network && document.verdict == Verdict::Invalid {
-        // A line that is too long to be read must not cost the run its verdict.
-        document.evidence.faults = directory.collect_faults(document).unwrap_or_default();
-    }
 }
 
 fn workload_name(plan: &Plan, scenario: &Scenario) -> String {

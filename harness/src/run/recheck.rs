@@ -45,8 +45,6 @@ pub fn recheck(
     rechecked.reduction = None;
     rechecked.evidence =
         directory.collect_evidence(&EvidenceQuery::from_checks(&rechecked.checks))?;
-    if rechecked.stats.links.is_some() {
-        rechecked.evidence.faults = directory.collect_faults(&rechecked)?;
-    }
+    directory.add_account(&mut rechecked)?;
     Ok(rechecked)
 }

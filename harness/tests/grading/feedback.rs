@@ -123,8 +123,9 @@ fn page_shows_the_first_wrong_response_and_its_update() {
         1,
     );
     let page = env.stdout("cat g/report.html");
-    let (last, first) = page.split_once("Earlier in this run").unwrap();
-    assert!(last.contains("delta") && first.contains("delta"), "{page}");
+    let (_, rows) = page.split_once("Earlier in this run").unwrap();
+    let (before_wrong_read, _) = rows.split_once("class=\"evidence\"").unwrap();
+    assert!(before_wrong_read.contains("delta"), "{page}");
 }
 
 #[test]

@@ -116,6 +116,6 @@ fn wrong_port_is_reported() {
     insta::assert_snapshot!(
         verdict["checks"][0]["anomalies"][0]["summary"].as_str().expect("a summary"),
         @"client did not listen on the port given by the PORT environment variable within 60 s. \
-          It listens on 8080 instead."
+          It listens only on 8080."
     );
 }

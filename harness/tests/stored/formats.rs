@@ -396,5 +396,7 @@ fn bundle_has_the_shrunk_run() {
     let run = env.run_json("report run.tar.zst");
 
     let shrunk = run["reduction"]["smallest"]["run_dir"].as_str().unwrap();
-    env.assert_succeeds(&format!("diff -r stored/run/shrunk {shrunk} -x n0 -x n1"));
+    env.assert_succeeds(&format!(
+        "diff -r stored/run/shrunk {shrunk} -x n0 -x n1 -x report.html"
+    ));
 }

@@ -80,3 +80,7 @@ pub use switch::{Actor, Switch, SwitchPoint};
 
 /// Whether this build supports virtual time. [`probe()`] checks whether the machine allows it.
 pub const IS_SUPPORTED: bool = cfg!(virtual_time);
+
+/// The start of the note about a process whose threads were explored less than usual.
+pub const SHALLOW_EXPLORATION: &str =
+    "has threads that --explore switched only at system calls, and not at locks";

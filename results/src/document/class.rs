@@ -2,6 +2,7 @@
 
 use checker::Verdict;
 use checker::formatting::format_truncated_list;
+use percent_encoding::percent_decode_str;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -252,6 +253,14 @@ impl ClassDocument {
 }
 
 impl Submission {
+    /// Returns the name that the directory of a submission's results encodes.
+    #[must_use]
+    pub fn name_of_dir(dir_name: &str) -> String {
+        percent_decode_str(dir_name)
+            .decode_utf8_lossy()
+            .into_owned()
+    }
+
     /// Returns the name and the ID of the student, or else the name of the submission.
     #[must_use]
     pub fn label(&self) -> String {

@@ -15,10 +15,13 @@ pub struct Evidence {
     pub ops: Vec<EvidenceOp>,
     /// The messages, sorted by id.
     pub messages: Vec<EvidenceMessage>,
-    /// The whole run in order of time, if it has failed and is small. If shrinking has left it
-    /// large, the part that concerns the first anomaly.
+    /// The failed run or round in order of time. Of a long one, the part that concerns the first
+    /// anomaly.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sequence: Vec<SequenceRow>,
+    /// A sentence about what `sequence` leaves out.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub sequence_note: String,
     /// A node's stderr output at the time of the first anomaly.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stderr: Option<StderrExcerpt>,
@@ -67,6 +70,9 @@ pub struct SequenceRow {
     /// Whether the first anomaly refers to the message.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_witness: bool,
+    /// The id of the message, or of the first one that shares the row.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message: Option<u64>,
 }
 
 impl SequenceRow {

@@ -10,8 +10,8 @@ use super::Evidence;
 /// The faults before the first anomaly, and what reruns have shown about them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct FaultHistory {
-    /// The faults in order of time. Of very many, only the last ones are listed, and those that
-    /// changed stored data.
+    /// The faults in order of time. Of very many, only those are listed that are next to the
+    /// anomaly, or changed stored data.
     pub listed: Vec<PastFault>,
     /// The number of all faults.
     pub total: usize,
@@ -21,6 +21,18 @@ pub struct FaultHistory {
     /// The kinds of fault without which a rerun still had it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_needed: Vec<String>,
+    /// The operations on the files that the most likely fault has damaged.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub file_operations: Option<FileOperations>,
+}
+
+/// The operations of one process on some of its files, around a fault.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct FileOperations {
+    /// The id of the process.
+    pub node: String,
+    /// The operations and the fault, each with its time.
+    pub lines: Vec<String>,
 }
 
 /// One fault of a run.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use checker::Verdict;
-use checker::report::{Anomaly, AnomalyKind, CheckResult};
+use checker::report::{Anomaly, AnomalyCategory, AnomalyKind, CheckResult};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -99,6 +99,64 @@ impl VerdictDocument {
     #[must_use]
     pub fn primary_finding(&self) -> Option<FindingKey> {
         Self::primary_failure(&self.checks).map(FindingKey::from_check)
+    }
+
+    /// Returns the first anomaly of the primary one's kind, if that has only final reads and the
+    /// run is too long to be read whole. A final read states the damage best, but the first wrong
+    /// response is closer to its cause.
+    #[must_use]
+    pub fn earlier_anomaly(&self) -> Option<&Anomaly> {
+        const MAX_READABLE_OPS: u64 = 32;
+
+        let primary = self.primary_anomaly()?;
+        let last_op = |anomaly: &Anomaly| anomaly.ops.iter().max().copied();
+        let anomalies = self.checks.iter().flat_map(|check| &check.anomalies);
+        let first = anomalies
+            .filter(|anomaly| anomaly.kind == primary.kind && !anomaly.ops.is_empty())
+            .min_by_key(|anomaly| last_op(anomaly))?;
+
+        let is_final = |index: &u64| self.evidence.op(*index).is_none_or(|op| op.is_final);
+        let is_closer = primary.ops.iter().all(is_final)
+            && last_op(first) < last_op(primary)
+            && !first.ops.iter().any(is_final);
+        (is_closer && self.stats.ops.invoked > MAX_READABLE_OPS).then_some(first)
+    }
+
+    /// Returns the earlier check whose failure explains that of `check`: a node that has crashed,
+    /// never started or breaks the protocol does not respond either.
+    #[must_use]
+    pub fn cause_of(&self, check: &CheckResult) -> Option<&CheckResult> {
+        let anomaly = check.anomalies.first()?;
+        let is_cause = |cause: &Anomaly| {
+            cause.kind.category() == AnomalyCategory::NodeError
+                && anomaly.kind.category() == AnomalyCategory::Liveness
+                && !anomaly.nodes.is_empty()
+                && anomaly.nodes.iter().all(|node| cause.nodes.contains(node))
+        };
+        self.failed_checks()
+            .into_iter()
+            .take_while(|earlier| earlier.name != check.name)
+            .find(|earlier| earlier.anomalies.iter().any(is_cause))
+    }
+
+    /// Returns a label for the request of a test that a server has refused. The checks that fail
+    /// because of it differ from one scenario to the next.
+    #[must_use]
+    pub fn find_refusal(&self) -> Option<String> {
+        let anomaly = self
+            .primary_anomaly()
+            .filter(|anomaly| anomaly.ops.is_empty())?;
+        let [request, response] = anomaly.messages.last_chunk::<2>()?.map(|id| {
+            let body = &self.evidence.message(id)?.body;
+            body.parse::<serde_json::Value>().ok()
+        });
+        let status = response?["status"]
+            .as_u64()
+            .filter(|&status| status >= 500)?;
+        Some(format!(
+            "{} refused with {status}",
+            request?["method"].as_str()?
+        ))
     }
 
     /// Returns the findings, each with the summary of its first occurrence. Empty unless the run

@@ -243,6 +243,7 @@ fn evidence() -> Evidence {
         faults: None,
         setup: None,
         sequence: Vec::new(),
+        sequence_note: String::new(),
         stacks: None,
         switches: None,
         uncaught: None,

@@ -42,7 +42,7 @@ pub use evidence::{
     Evidence, EvidenceCompletion, EvidenceEvent, EvidenceMessage, EvidenceOp, NodeStacks,
     SequenceRow, Setup, StderrExcerpt, ThreadStack, TrafficSummary,
 };
-pub use fault_history::{FaultHistory, PastFault};
+pub use fault_history::{FaultHistory, FileOperations, PastFault};
 pub use finding::FindingKey;
 pub(crate) use finding::as_pairs;
 pub use grade::GradeDocument;

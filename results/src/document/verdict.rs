@@ -11,6 +11,7 @@ use serde_json::Value;
 use strum::IntoStaticStr;
 
 use super::{Circumstances, Evidence, Reduction, Stats, StopReason, conclude};
+use crate::run_dir::strip_workspace;
 
 /// The result of one run, as stored in `verdict.json` and printed by `--format json`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -111,6 +112,11 @@ impl VerdictDocument {
         Self::primary_failure(&self.checks)?.anomalies.first()
     }
 
+    /// Returns the command of the program, for display.
+    pub(crate) fn program(&self) -> String {
+        Vec::from_iter(self.bin.iter().map(|word| strip_workspace(word))).join(" ")
+    }
+
     /// Returns the ids in `nodes`, without adapters and further processes such as `n0.sentinel`.
     pub fn hosts(&self) -> impl Iterator<Item = &str> {
         self.nodes
@@ -205,6 +211,15 @@ impl VerdictDocument {
                 .partition_point(|&start_s| start_s <= failed_s)
                 .max(1),
         )
+    }
+
+    /// Returns the start of the round that has failed, unless that is the first.
+    pub(crate) fn failed_round_start_ns(&self) -> Option<u64> {
+        let index = self
+            .failed_round()?
+            .checked_sub(1)
+            .filter(|&index| index > 0)?;
+        Some((self.stats.round_starts_s.get(index)? * 1e9).round() as u64)
     }
 
     /// Returns the number of tests that the runners of a run have skipped.

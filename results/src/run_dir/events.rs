@@ -120,6 +120,13 @@ impl EventReader {
         })
     }
 
+    /// Replaces long results with null, because parsing them can take most of the time.
+    #[must_use]
+    pub(super) fn without_long_results(mut self) -> Self {
+        self.history.skips_long_results = true;
+        self
+    }
+
     fn read(&mut self) -> Result<Option<Event>, RunDirError> {
         if self.next_op.is_none() {
             self.next_op = self.history.next_parsed()?;

@@ -5,7 +5,7 @@ use workloads::Event;
 use workloads::event::{FaultEvent, NodeEvent, NodeEventKind};
 use workloads::fault::Fault;
 
-use super::{RunDir, RunDirError};
+use super::{RunDir, RunDirError, file_operations};
 use crate::document::{Evidence, FaultHistory, PastFault};
 
 /// Maximum number of listed faults that changed stored data, and of other ones.
@@ -16,9 +16,11 @@ const MAX_EFFECTS: usize = 5;
 struct Entry {
     start: FaultEvent,
     fault: PastFault,
+    /// Its first effect on stored data.
+    damage: Option<NodeEvent>,
 }
 
-/// Implements [`RunDir::collect_faults`].
+/// Returns the faults before `anomaly`, unless there were none.
 pub(super) fn collect(
     dir: &RunDir,
     anomaly: &Anomaly,
@@ -43,17 +45,28 @@ pub(super) fn collect(
         }
     }
 
-    let total = entries.len();
-    let faults = entries.into_iter().map(|entry| entry.fault);
+    if entries.is_empty() {
+        return Ok(None);
+    }
+
+    let faults = entries.iter().map(|entry| entry.fault.clone());
     let (mut listed, others): (Vec<_>, Vec<_>) = faults.partition(|fault| fault.changes_data);
     listed.truncate(MAX_FAULTS);
-    listed.extend(others.into_iter().rev().take(MAX_FAULTS).rev());
-    listed.sort_by_key(|fault| fault.time);
-    Ok((total > 0).then(|| FaultHistory {
-        listed,
-        total,
+    let mut history = FaultHistory {
+        listed: others,
+        total: entries.len(),
         ..FaultHistory::default()
-    }))
+    };
+    let nearest = history.by_suspicion(anomaly, evidence);
+    listed.extend(nearest.into_iter().take(MAX_FAULTS).cloned());
+    listed.sort_by_key(|fault| fault.time);
+    history.listed = listed;
+
+    let suspect = history.by_suspicion(anomaly, evidence)[0];
+    let entry = entries.iter().find(|entry| entry.fault == *suspect);
+    let damage = entry.and_then(|entry| entry.damage.as_ref());
+    history.file_operations = damage.and_then(|event| file_operations::around(dir, event));
+    Ok(Some(history))
 }
 
 impl Entry {
@@ -66,7 +79,11 @@ impl Entry {
             changes_data: start.spec.kind == Fault::Wipe,
             effects: Vec::new(),
         };
-        Self { start, fault }
+        Self {
+            start,
+            fault,
+            damage: None,
+        }
     }
 }
 
@@ -93,7 +110,11 @@ fn record_effect(entries: &mut [Entry], event: &NodeEvent) {
         kinds.contains(&spec.kind) && spec.nodes.iter().any(|node| node == host)
     });
 
-    if let Some(Entry { fault, .. }) = cause {
+    if let Some(Entry { fault, damage, .. }) = cause {
+        let is_text_log = matches!(&event.kind, NodeEventKind::DiskFault(hit) if hit.is_text_log);
+        if !is_text_log {
+            damage.get_or_insert_with(|| event.clone());
+        }
         fault.changes_data = true;
         if fault.effects.len() < MAX_EFFECTS {
             fault

@@ -1,10 +1,12 @@
 //! Reads and writes `history.jsonl`, which has one line per invocation or completion.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{BufReader, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 use checker::history::HistoryLine;
+use serde_json::value::RawValue;
 
 use super::files::read_line;
 use super::{RunDirError, validate_history_line};
@@ -14,6 +16,7 @@ use super::{RunDirError, validate_history_line};
 pub(super) const FLUSH_INTERVAL_NS: u64 = 200_000_000;
 
 const BUFFER_BYTES: usize = 64 << 10;
+const MAX_SHORT_LINE_BYTES: usize = 500;
 
 /// A buffered writer for `history.jsonl`.
 #[derive(Debug)]
@@ -64,6 +67,7 @@ pub struct HistoryReader {
     next_index: u64,
     /// The number of lines that have been read.
     line_count: u64,
+    pub(super) skips_long_results: bool,
 }
 
 impl HistoryReader {
@@ -76,6 +80,7 @@ impl HistoryReader {
             line: Vec::new(),
             next_index: 0,
             line_count: 0,
+            skips_long_results: false,
         })
     }
 
@@ -88,10 +93,13 @@ impl HistoryReader {
 
     /// Parses the next line, or returns `None` at the end of the file.
     pub(super) fn next_parsed(&mut self) -> Result<Option<HistoryLine>, RunDirError> {
+        let skips_long_results = self.skips_long_results;
         let Some(text) = self.next_line()? else {
             return Ok(None);
         };
-        let parsed = serde_json::from_slice::<HistoryLine>(text);
+        let is_skipped = skips_long_results && text.len() > MAX_SHORT_LINE_BYTES;
+        let abridged = is_skipped.then(|| without_result(text)).flatten();
+        let parsed = serde_json::from_slice::<HistoryLine>(abridged.as_deref().unwrap_or(text));
         let line = parsed.map_err(|error| self.parse_error(error))?;
 
         validate_history_line(self.next_index, line.index, line.time)
@@ -108,4 +116,15 @@ impl HistoryReader {
             source,
         }
     }
+}
+
+/// Returns a line with a null value, if it is a result of the main phase with a response.
+fn without_result(line: &[u8]) -> Option<Vec<u8>> {
+    let mut fields: BTreeMap<&str, &RawValue> = serde_json::from_slice(line).ok()?;
+    let is_result = fields.get("type")?.get() == r#""ok""#;
+    if !is_result || !fields.contains_key("message") || fields.contains_key("final") {
+        return None;
+    }
+    fields.insert("value", RawValue::NULL);
+    serde_json::to_vec(&fields).ok()
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checker::formatting::shorten_values;
 use checker::history::{HistoryLine, OpError};
-use checker::report::{Anomaly, AnomalyKind, CheckCategory, CheckResult};
+use checker::report::{Anomaly, CheckResult};
 use checker::{EventKind, Verdict};
 use serde_json::Value;
 use workloads::Event;
@@ -36,12 +36,8 @@ pub struct EvidenceQuery {
     pub ops: BTreeSet<u64>,
     /// The message IDs.
     pub messages: BTreeSet<u64>,
-    /// The anomaly for which a stderr excerpt and the sequence are extracted.
+    /// The anomaly for which a stderr excerpt is extracted.
     pub primary_anomaly: Option<Anomaly>,
-    /// Whether that anomaly violates the protocol, so that the IDs in message bodies matter.
-    pub shows_message_ids: bool,
-    /// The nodes that stopped making progress.
-    pub stuck_nodes: Vec<String>,
 }
 
 impl EvidenceQuery {
@@ -52,8 +48,6 @@ impl EvidenceQuery {
         let primary = VerdictDocument::primary_failure(checks);
         let mut query = Self {
             primary_anomaly: primary.and_then(|check| check.anomalies.first().cloned()),
-            shows_message_ids: primary
-                .is_some_and(|check| check.category == CheckCategory::Protocol),
             ..Self::default()
         };
 
@@ -62,29 +56,12 @@ impl EvidenceQuery {
                 continue;
             }
             for anomaly in check.anomalies.iter().take(MAX_ANOMALIES) {
-                query.add_anomaly(anomaly, checks);
+                let messages = anomaly.messages.iter().take(2 * MAX_OPS);
+                query.ops.extend(anomaly.ops.iter().take(MAX_OPS));
+                query.messages.extend(messages);
             }
         }
         query
-    }
-
-    /// Requests the evidence for an anomaly that one of `checks` found.
-    fn add_anomaly(&mut self, anomaly: &Anomaly, checks: &[CheckResult]) {
-        self.ops.extend(anomaly.ops.iter().take(MAX_OPS));
-        self.messages
-            .extend(anomaly.messages.iter().take(2 * MAX_OPS));
-
-        let lacks_progress = matches!(
-            anomaly.kind,
-            AnomalyKind::NoAnswer | AnomalyKind::Stuck | AnomalyKind::Unavailable
-        );
-        if lacks_progress {
-            for node in &anomaly.nodes {
-                if !has_exited(node, checks) {
-                    self.stuck_nodes.push(node.clone());
-                }
-            }
-        }
     }
 
     /// Returns `true` if no operation or message is requested.
@@ -92,14 +69,6 @@ impl EvidenceQuery {
     pub fn is_empty(&self) -> bool {
         self.ops.is_empty() && self.messages.is_empty()
     }
-}
-
-/// Returns whether any check reports that `node` has exited.
-fn has_exited(node: &String, checks: &[CheckResult]) -> bool {
-    checks
-        .iter()
-        .flat_map(|check| &check.anomalies)
-        .any(|anomaly| anomaly.kind == AnomalyKind::Exited && anomaly.nodes.contains(node))
 }
 
 /// Implements [`RunDir::collect_evidence`].
@@ -127,12 +96,6 @@ pub(super) fn collect_evidence(
     };
     if let Some(anomaly) = &query.primary_anomaly {
         evidence.stderr = stderr_excerpt(dir, anomaly, &evidence);
-        // A line that is too long to be read must not cost the run its verdict.
-        let sequence = super::sequence::read(dir, anomaly, query.shows_message_ids);
-        evidence.sequence = sequence.unwrap_or_default();
-    }
-    if evidence.sequence.is_empty() {
-        evidence.traffic = super::traffic::summarize(dir, &query.stuck_nodes)?;
     }
     Ok(evidence)
 }

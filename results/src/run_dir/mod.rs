@@ -12,6 +12,7 @@ mod error;
 mod events;
 mod excerpt;
 mod faults;
+mod file_operations;
 mod files;
 mod format;
 mod header;
@@ -36,11 +37,11 @@ mod walk;
 
 use std::path::{Path, PathBuf};
 
+use checker::Verdict;
 use serde::Serialize;
 use workloads::event::RUN_FORMAT;
 
-use crate::document::FaultHistory;
-use crate::document::{EnvironmentDocument, Evidence, SequenceRow, VerdictDocument};
+use crate::document::{EnvironmentDocument, Evidence, VerdictDocument};
 pub(crate) use create::world_readable_permissions;
 pub use create::{IGNORE_FILE, IGNORE_TEXT, LATEST_LINK, create_unique_dir};
 pub use error::RunDirError;
@@ -103,6 +104,8 @@ pub const SCENARIO_FILE: &str = "scenario.toml";
 pub const WORKLOAD_FILE: &str = "workload.toml";
 /// Name of the directory that holds a copy of the project. A run keeps only the changed files.
 pub const PROGRAMS_DIR: &str = "programs";
+/// Name of the directory in which a submission is built and run. Recorded paths are known by it.
+pub const WORKSPACE_NAME: &str = "splitbrain-submission";
 
 /// A handle to the directory that stores the files of one run.
 #[derive(Debug, Clone)]
@@ -117,6 +120,15 @@ pub struct RunDir {
 #[must_use]
 pub fn has_recording(dir: &Path) -> bool {
     is_present(&dir.join(JOURNAL_FILE)) && is_present(&dir.join(HISTORY_FILE))
+}
+
+/// Returns a path in the copy of a submission relative to its root, and any other path as it is.
+pub(crate) fn strip_workspace(path: &str) -> &str {
+    match path.split_once(&format!("/{WORKSPACE_NAME}/{PROGRAMS_DIR}")) {
+        Some((_, "")) => ".",
+        Some((_, in_copy)) => in_copy.trim_start_matches(['/', '#']),
+        None => path,
+    }
 }
 
 /// Returns the run that contains `dir` as its shrunk run, or else `dir`. A new directory belongs
@@ -288,24 +300,29 @@ impl RunDir {
         lookup::collect_evidence(self, query)
     }
 
-    /// Lists the faults before the first anomaly of `run`, which has its other evidence.
-    pub fn collect_faults(
-        &self,
-        run: &VerdictDocument,
-    ) -> Result<Option<FaultHistory>, RunDirError> {
-        match run.primary_anomaly() {
-            Some(anomaly) => faults::collect(self, anomaly, &run.evidence),
-            None => Ok(None),
+    /// Adds what reports tell about the first anomaly to `run`, which has its other evidence and
+    /// statistics: the sequence of messages, the traffic of a stuck node, and a server's faults.
+    pub fn add_account(&self, run: &mut VerdictDocument) -> Result<(), RunDirError> {
+        let Some(anomaly) = run.primary_anomaly() else {
+            return Ok(());
+        };
+        if run.stats.links.is_some() && run.verdict == Verdict::Invalid {
+            run.evidence.faults = faults::collect(self, anomaly, &run.evidence)?;
         }
+
+        self.add_sequence(run)?;
+        if run.evidence.sequence.is_empty() || !run.evidence.sequence_note.is_empty() {
+            run.evidence.traffic = traffic::summarize(self, run)?;
+        }
+        Ok(())
     }
 
-    /// Returns the rows that concern the primary anomaly, for a run that is too large to be shown
-    /// whole. The result is empty if they are too many as well.
-    pub fn collect_excerpt(&self, query: &EvidenceQuery) -> Result<Vec<SequenceRow>, RunDirError> {
-        match &query.primary_anomaly {
-            Some(anomaly) => sequence::read_excerpt(self, anomaly, query.shows_message_ids),
-            None => Ok(Vec::new()),
-        }
+    /// Adds only the sequence of messages.
+    pub(crate) fn add_sequence(&self, run: &mut VerdictDocument) -> Result<(), RunDirError> {
+        let sequence = sequence::read(self, run)?;
+        run.evidence.sequence = sequence.rows;
+        run.evidence.sequence_note = sequence.note;
+        Ok(())
     }
 
     /// Writes the verdict atomically. Call this after the history and the journal are complete.

@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::EventKind;
+use checker::report::AnomalyKind;
+use checker::{EventKind, Verdict};
 use workloads::Event;
 use workloads::event::MessageEventKind;
 
 use super::header::LineHeader;
 use super::{RunDir, RunDirError};
-use crate::document::TrafficSummary;
+use crate::document::{TrafficSummary, VerdictDocument};
 use crate::quote::escape_and_truncate_middle;
 
 /// The number of message types after which all others share one row.
@@ -16,11 +17,31 @@ const MAX_TYPES: usize = 20;
 /// Maximum length of the name of a message type.
 const MAX_TYPE_CHARS: usize = 60;
 
-/// Summarizes the traffic of the first of the `stuck` nodes, or returns `None` if there was none.
+/// Returns the nodes that have stopped making progress, although they are running.
+fn find_stuck_nodes(run: &VerdictDocument) -> Vec<String> {
+    use AnomalyKind::{Exited, NoAnswer, Stuck, Unavailable};
+
+    let nodes_with = |kinds: &[AnomalyKind]| {
+        let checks = run
+            .checks
+            .iter()
+            .filter(|check| check.verdict() != Verdict::Valid);
+        let anomalies = checks.flat_map(|check| &check.anomalies);
+        let matching = anomalies.filter(|anomaly| kinds.contains(&anomaly.kind));
+        Vec::from_iter(matching.flat_map(|anomaly| anomaly.nodes.clone()))
+    };
+    let exited = nodes_with(&[Exited]);
+    let mut stuck = nodes_with(&[NoAnswer, Stuck, Unavailable]);
+    stuck.retain(|node| !exited.contains(node));
+    stuck
+}
+
+/// Summarizes the traffic of the first stuck node, or returns `None` if there was none.
 pub(super) fn summarize(
     dir: &RunDir,
-    stuck: &[String],
+    run: &VerdictDocument,
 ) -> Result<Option<TrafficSummary>, RunDirError> {
+    let stuck = find_stuck_nodes(run);
     let Some(node) = stuck.first() else {
         return Ok(None);
     };

@@ -20,14 +20,14 @@ use super::scan::{IndexedBatch, IndexedRun, Scan, Source};
 use super::search;
 
 /// Changes with the contents of the rows, so that no index of another version is read.
-const VERSION: u32 = 2;
+const VERSION: u32 = 3;
 const SCHEMA: &str = "
     PRAGMA synchronous = OFF;
     CREATE TABLE IF NOT EXISTS sources (path TEXT PRIMARY KEY, stamp INTEGER) WITHOUT ROWID;
     CREATE TABLE IF NOT EXISTS batches (source TEXT PRIMARY KEY, json TEXT);
     CREATE TABLE IF NOT EXISTS runs (source TEXT, path TEXT, time_ms INTEGER, workload TEXT,
         program TEXT, seed TEXT, verdict INTEGER, cause TEXT, anomalies TEXT, summary TEXT,
-        item TEXT, words TEXT);
+        item TEXT, words TEXT, options BLOB);
     CREATE INDEX IF NOT EXISTS runs_by_source ON runs (source);
     CREATE INDEX IF NOT EXISTS runs_by_time ON runs (time_ms);
     CREATE INDEX IF NOT EXISTS runs_by_kind ON runs (workload, anomalies);";
@@ -41,8 +41,8 @@ const FILTER_SQL: &str = "FROM runs WHERE +time_ms >= ?1 AND (?2 IS NULL OR work
 const RUNNING: u8 = 3;
 /// Finds the run before one that is not part of a batch.
 const PREVIOUS_RUN_SQL: &str = "SELECT other.path FROM runs AS own JOIN runs AS other
-    USING (workload, program, item) WHERE own.source = ?1 AND item = '' AND other.seed != ''
-    AND other.source = other.path AND other.time_ms < own.time_ms
+    USING (workload, program, item, options) WHERE own.source = ?1 AND item = ''
+    AND other.seed != '' AND other.source = other.path AND other.time_ms < own.time_ms
     ORDER BY other.time_ms DESC LIMIT 1";
 /// Number of changed directories per transaction. Queries can run between two transactions.
 const SOURCES_PER_TRANSACTION: usize = 500;
@@ -209,7 +209,7 @@ fn insert_source(db: &Connection, source: &Source) -> Result<()> {
         db.execute("INSERT INTO batches VALUES (?1, ?2)", [&source.path, &json])?;
     }
 
-    let mut insert = db.prepare_cached("INSERT INTO runs VALUES (?,?,?,?,?,?,?,?,?,?,?,?)")?;
+    let mut insert = db.prepare_cached("INSERT INTO runs VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?)")?;
     for run in &source.runs {
         insert.execute(params![
             source.path,
@@ -227,7 +227,8 @@ fn insert_source(db: &Connection, source: &Source) -> Result<()> {
             run.anomalies,
             run.summary,
             run.item,
-            search::words_of(run)
+            search::words_of(run),
+            blake3::hash(run.options.as_bytes()).as_bytes()
         ])?;
     }
     Ok(())
@@ -271,6 +272,7 @@ fn run_from_row(row: &Row<'_>) -> Result<IndexedRun> {
         anomalies: row.get(7)?,
         summary: row.get(8)?,
         item: row.get(9)?,
+        options: String::new(),
     })
 }
 

@@ -6,14 +6,13 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use checker::Verdict;
-use percent_encoding::percent_decode_str;
 use serde::{Deserialize, Serialize};
 
 use crate::campaign::{
     CampaignDocument, Category, MANIFEST_FILE, RECORDS_FILE, RUNS_DIR, Records, Shard,
 };
 use crate::document::FindingKey;
-use crate::document::{ClassDocument, GradeDocument};
+use crate::document::{ClassDocument, GradeDocument, Submission};
 use crate::outcome::{CLASS_FILE, CommandOutcome, GRADE_FILE, ResultDocument, SUBMISSIONS_DIR};
 use crate::progress::Progress;
 use crate::quote::escape_and_truncate_end;
@@ -53,6 +52,9 @@ pub struct IndexedRun {
     /// The item of a grade that the run belongs to, after the submission if that is in a class.
     #[serde(skip)]
     pub item: String,
+    /// The options as JSON. Only runs with the same ones are compared.
+    #[serde(skip)]
+    pub options: String,
 }
 
 impl IndexedRun {
@@ -111,7 +113,7 @@ pub struct IndexedBatch {
     pub counts: [u64; 3],
     /// The finished part, if the command is still running.
     pub progress: Option<Progress>,
-    /// The program of a grade.
+    /// The program of a grade, or a hash of the location of a class.
     pub program: String,
     /// Whether the page of a grade leaves out anything, so that the staff has another.
     pub has_staff_page: bool,
@@ -313,9 +315,7 @@ fn name_item(run: &IndexedRun, batch: &str) -> String {
     let path = run.path[batch.len()..].trim_start_matches('/');
     let path = path.strip_suffix(&format!("/{}", run.seed)).unwrap_or(path);
     match path.strip_prefix(&format!("{SUBMISSIONS_DIR}/")) {
-        Some(in_class) => percent_decode_str(in_class)
-            .decode_utf8_lossy()
-            .into_owned(),
+        Some(in_class) => Submission::name_of_dir(in_class),
         None => path.to_owned(),
     }
 }
@@ -348,6 +348,7 @@ fn read_run(dir: &Path, path: &str, time_ms: i64) -> IndexedRun {
     };
     IndexedRun {
         program: run.bin.join(" "),
+        options: run.options.to_string(),
         verdict: run.verdict,
         cause: run.cause().to_owned(),
         anomalies: join_kinds(run.verdict, run.findings().keys()),
@@ -416,6 +417,7 @@ fn describe_class(batch: &mut IndexedBatch, class: ClassDocument) {
     batch.counts = count_verdicts(verdicts);
     batch.verdict = Some(class.verdict());
     batch.summary = class.summary();
+    batch.program = class.settings_hash;
     batch.name = class.suite;
 }
 

@@ -1,7 +1,6 @@
 //! Searches runs by words, whatever their case and accents. `script/search.js` does the same.
 
-use unicode_normalization::UnicodeNormalization;
-use unicode_normalization::char::is_combining_mark;
+use deunicode::deunicode_with_tofu;
 
 use super::IndexedRun;
 
@@ -17,8 +16,7 @@ pub(crate) fn format_time(time_ms: i64, format: &str) -> String {
 }
 
 fn fold(text: &str) -> String {
-    let letters = text.nfd().filter(|letter| !is_combining_mark(*letter));
-    letters.flat_map(char::to_lowercase).collect()
+    deunicode_with_tofu(text, "").to_ascii_lowercase()
 }
 
 /// Returns the text in which a search looks: everything that the row of `run` shows, and its path.
@@ -41,7 +39,27 @@ pub(super) fn words_of(run: &IndexedRun) -> String {
 
 /// Returns the words of a query as a JSON array. A row adds commas and ellipses of its own.
 pub(super) fn parse_query(query: &str) -> String {
-    let folded = fold(query);
-    let words = folded.split(|letter: char| letter.is_whitespace() || ",…✓✕?".contains(letter));
-    serde_json::Value::from_iter(words.filter(|word| !word.is_empty())).to_string()
+    let parts = query.split(|letter: char| letter.is_whitespace() || ",…✓✕?".contains(letter));
+    let mut words: Vec<String> = Vec::new();
+    for word in parts.filter(|word| !word.is_empty()).map(fold) {
+        match words.last_mut() {
+            // Every row has that word, and most have any digit.
+            Some(last) if last == "seed" => *last = format!("seed {word} "),
+            _ => words.push(word),
+        }
+    }
+    serde_json::Value::from(words).to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_are_found_by_their_ascii_spelling() {
+        assert_eq!(
+            fold("Søren Łukasz O’Brien José"),
+            "soren lukasz o'brien jose"
+        );
+    }
 }

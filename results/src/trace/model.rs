@@ -32,6 +32,10 @@ pub struct Trace {
     pub(crate) logs: Vec<OutputLine>,
     /// Number of messages that were not loaded because the run is too long.
     pub(crate) omitted_messages: u64,
+    /// The IDs of the messages that the account of the first anomaly shows.
+    pub(crate) account_messages: Vec<u64>,
+    /// The start of each round, in microseconds.
+    pub(crate) round_starts_us: Vec<u64>,
     /// The timing of every operation, including those that `ops` omits.
     pub timings: Timings,
     /// The operations, in order of invocation.

@@ -10,7 +10,7 @@ use workloads::Event;
 use workloads::event::{FaultEvent, MessageEvent, MessageEventKind, MessageNote, NodeEventKind};
 
 use super::model::{Fault, Message, Op, Trace, TraceEvent};
-use crate::document::VerdictDocument;
+use crate::document::{FaultFreeOutcome, VerdictDocument};
 use crate::quote::escape_and_truncate_bytes;
 use crate::run_dir::{
     HistoryReader, JournalEvent, JournalLine, MAX_TOTAL_LOG_BYTES, RunDir, RunDirError,
@@ -103,10 +103,20 @@ impl Trace {
         for host in run.hosts() {
             names.extend(ids.iter().filter(|id| is_part_of(id, host)).cloned());
         }
+        let outcome = run
+            .reduction
+            .as_ref()
+            .and_then(|shrunk| shrunk.without_faults);
+        let needs_no_fault = outcome == Some(FaultFreeOutcome::SameFailure);
+        let rows = run.evidence.sequence.iter();
+        let rows = rows.filter(|row| !(row.is_lost && needs_no_fault));
+        let starts_s = &run.stats.round_starts_s;
         let mut trace = Self {
             logs: read_output(dir, &ids, &["stdout", "stderr"], MAX_TOTAL_LOG_BYTES),
             node_count: names.len(),
             names,
+            account_messages: Vec::from_iter(rows.filter_map(|row| row.message)),
+            round_starts_us: Vec::from_iter(starts_s.iter().map(|start_s| (start_s * 1e6) as u64)),
             ..Self::default()
         };
 
@@ -180,6 +190,16 @@ impl Trace {
             }
         }
         Ok(())
+    }
+
+    /// Returns the IDs of the anomaly's own messages, and of those of its operations.
+    pub(crate) fn witness_messages(&self, anomaly: &Anomaly) -> BTreeSet<u64> {
+        let lines = BTreeSet::from_iter(anomaly.ops.iter().map(|index| index + 1));
+        let mut ids = BTreeSet::from_iter(anomaly.messages.iter().copied());
+        for op in self.ops.iter().filter(|op| lines.contains(&op.line)) {
+            ids.extend(op.request.into_iter().chain(op.response));
+        }
+        ids
     }
 
     /// Returns the indices in `events` of the node events that report `anomaly`.

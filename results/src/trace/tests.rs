@@ -1,4 +1,4 @@
-//! Tests of evidence tracing, using a small journal.
+//! Tests of a trace, using a small journal.
 
 use checker::report::{Anomaly, AnomalyKind};
 use serde_json::json;
@@ -13,42 +13,13 @@ fn push_line(trace: &mut Trace, time_ns: usize, mut line: serde_json::Value) {
     assert_eq!(trace.push_event(&line.event, 100), Some(()));
 }
 
-/// Returns a trace in which the value 43 reaches n1 on the second attempt and never reaches n2.
-fn sample_trace() -> Trace {
+#[test]
+fn faults_and_node_events_are_indexed_by_their_fields() {
     let mut trace = Trace {
         names: ["n0", "n1", "n2"].map(String::from).into(),
         node_count: 3,
         ..Trace::default()
     };
-
-    let messages = [
-        ("c1", "n0", json!({"type": "add", "v": 43}), "deliver"),
-        ("n0", "n1", json!({"v": [43]}), "drop"),
-        ("n0", "n2", json!({"v": [143], "msg_id": 43}), "deliver"),
-        ("n0", "n1", json!({"v": [1, 43]}), "deliver"),
-        ("n1", "n2", json!({"v": [43]}), "drop"),
-        ("n1", "n0", json!({"v": [43]}), "deliver"),
-    ];
-    for (id, (src, dest, body, outcome)) in messages.into_iter().enumerate() {
-        for event in ["send", outcome] {
-            let line = json!({"id": id, "event": event, "src": src, "dest": dest, "body": body});
-            push_line(&mut trace, id, line);
-        }
-    }
-
-    trace.ops.push(Op {
-        line: 1,
-        argument: "43".to_owned(),
-        result: "43".to_owned(),
-        request: Some(0),
-        ..Op::default()
-    });
-    trace
-}
-
-#[test]
-fn faults_and_node_events_are_indexed_by_their_fields() {
-    let mut trace = sample_trace();
     let first = trace.events.len();
     let kill =
         |state| json!({"event": "fault", "id": 3, "state": state, "kind": "kill", "nodes": ["n1"]});
@@ -80,15 +51,4 @@ fn faults_and_node_events_are_indexed_by_their_fields() {
     assert_eq!(find(AnomalyKind::NotReading, "n2"), [first + 1]);
     assert!(find(AnomalyKind::NotReading, "n1").is_empty());
     assert!(find(AnomalyKind::Exited, "n2").is_empty());
-}
-
-#[test]
-fn traces_value_propagation() {
-    let anomaly = Anomaly {
-        ops: vec![0],
-        ..Anomaly::new(AnomalyKind::LostElement, "")
-    };
-    let messages = sample_trace().evidence_messages(&anomaly);
-    assert_eq!(messages.direct, [0]);
-    assert_eq!(messages.related, [3, 4]);
 }

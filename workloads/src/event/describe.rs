@@ -321,7 +321,7 @@ fn describe_other_ports(node: &str, ports: &[u16]) -> String {
     }
 
     let numbers: Vec<String> = ports.iter().map(ToString::to_string).collect();
-    format!("It listens on {} instead.", format_list(&numbers))
+    format!("It listens only on {}.", format_list(&numbers))
 }
 
 fn describe_adapter_timeout(

@@ -34,6 +34,7 @@ pub use check::{
 };
 pub use excerpt::Excerpt;
 pub use exit::{BuildFailure, ExitStatus, ExitSummary, ResourceLimit, SandboxRestriction};
+pub use hardware::LostChange;
 pub use node::{NodeEvent, NodeEventKind, ProblemEvent};
 pub use note::{DropReason, MessageNote};
 pub use output::{KnownError, OutputTail, is_compiler_error};

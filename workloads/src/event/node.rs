@@ -145,10 +145,7 @@ impl NodeEvent {
             NodeEventKind::Paused => "paused by the nemesis".to_owned(),
             NodeEventKind::Resumed => "resumed by the nemesis".to_owned(),
             NodeEventKind::Stalled { duration_ns, .. } => {
-                format!(
-                    "--explore stalled a thread for {} ms",
-                    duration_ns / 1_000_000
-                )
+                format!("a thread stalled for {} ms", duration_ns / 1_000_000)
             }
             NodeEventKind::Leader => "became the leader".to_owned(),
             NodeEventKind::Replaced => "the adapter is restarted".to_owned(),

@@ -123,7 +123,7 @@ pub(crate) fn run(
     drop(executor);
 
     for stacks in &session.stacks {
-        let text = render_stacks(stacks, usize::MAX, output.style());
+        let text = render_stacks(stacks, output.style());
         output.print(&format!("\n{text}"))?;
     }
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use results::outcome::{CommandOutcome, ResultDocument};
-use results::render::{self, ReportComparison, TestReport};
+use results::render::{self, ReportComparison};
 use results::run_dir::{REPORT_FILE, RunDirError};
 use results::writing::Export;
 use results::{Exit, RunDir, store};
@@ -30,6 +30,8 @@ pub(crate) struct ReportArgs {
     results: Vec<PathBuf>,
 
     /// Compare RUN with the earlier result in DIR, and exit with 1 on any regression.
+    ///
+    /// The exit code is 3 if something has not passed that cannot be compared.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["events", "github"])]
     compare: Option<PathBuf>,
 
@@ -85,6 +87,9 @@ pub(crate) fn run(
         if !matches!(outcome.document, ResultDocument::Class(_)) {
             args.lms.refuse()?;
         }
+        if args.format == Format::Human {
+            outcome.add_sequences();
+        }
         if !has_files {
             save_missing_pages(&outcome, settings)?;
             save_html(&outcome, settings)?;
@@ -138,28 +143,20 @@ fn open(path: &Path) -> Result<CommandOutcome, FatalError> {
     Ok(CommandOutcome::open(&dir)?)
 }
 
-/// Prints the differences between two results. A regression gives [`Exit::Invalid`].
+/// Prints the differences between two results.
 fn compare(
     before: &CommandOutcome,
     after: &CommandOutcome,
     format: Format,
     output: &Output,
 ) -> Result<Exit, FatalError> {
-    let before = TestReport::from_outcome(before);
-    let after = TestReport::from_outcome(after);
-    let comparison = ReportComparison::new(&before, &after);
-
+    let comparison = ReportComparison::new(before, after);
     let text = match format {
         Format::Json => render::to_json(&comparison)?,
-        Format::Human => comparison.to_table(output.style()),
+        Format::Human => comparison.to_text(output.style()),
     };
     output.print(&text)?;
-
-    if comparison.regression_count() == 0 {
-        Ok(Exit::Valid)
-    } else {
-        Ok(Exit::Invalid)
-    }
+    Ok(comparison.exit())
 }
 
 fn write_bundle(outcome: &CommandOutcome, file: &Path) -> Result<(), FatalError> {

@@ -8,9 +8,9 @@ use std::time::Instant;
 
 use checker::report::AnomalyKind;
 use engine::plan::Plan;
+use results::VerdictDocument;
 use results::document::{Reduction, with_bounded_texts};
-use results::run_dir::{CANDIDATE_DIR, EventReader, EvidenceQuery, SHRUNK_DIR, remove_result};
-use results::{RunDir, VerdictDocument};
+use results::run_dir::{CANDIDATE_DIR, EventReader, SHRUNK_DIR, remove_result};
 
 use super::candidates::{CandidateRunner, OutputDirs};
 use super::{ShrinkStep, Shrinker, Target, TraceCollector, TrialOutcome};
@@ -146,13 +146,6 @@ fn search(
     let without_faults = shrinker.test_without_faults(&mut |plan, state| trials.run(plan, state));
     budget.work -= trials.work;
     trials.runner.executor.check_signal()?;
-
-    if let Some(run) = &mut trials.smallest
-        && run.evidence.sequence.is_empty()
-    {
-        let query = EvidenceQuery::from_checks(&run.checks);
-        run.evidence.sequence = RunDir::open(run.run_dir.as_ref())?.collect_excerpt(&query)?;
-    }
 
     let (original, smallest) = shrinker.sizes();
     let reduction = Reduction {

@@ -45,12 +45,7 @@ pub fn report_page(
             let grade = find_grade(&outcome.dir).filter(|_| run.verdict == Verdict::Invalid);
             run_page(&outcome.dir, run, grade.as_ref(), links, settings)?
         }
-        ResultDocument::Grade(grade) => {
-            let read_trace = |run: &VerdictDocument| {
-                Trace::read(&RunDir::open(run.run_dir.as_ref()).ok()?, run).ok()
-            };
-            render::student_grade_page(grade, links, &read_trace)
-        }
+        ResultDocument::Grade(grade) => render::student_grade_page(grade, links),
         ResultDocument::Class(class) => render::class_page(class, links),
         ResultDocument::Campaign(campaign, records) => {
             let changes = CampaignDir(&outcome.dir).read_changes();
@@ -91,9 +86,22 @@ pub fn save_html(outcome: &CommandOutcome, settings: &Settings) -> Result<(), Ru
         save_staff_page(&outcome.dir, grade)?;
     }
 
+    if let ResultDocument::Run(run) = &outcome.document {
+        save_smallest_page(run, settings)?;
+    }
+
     let links = LinkBase::default().with_saved_files(&outcome.dir);
     let page = report_page(outcome, &links, settings)?.render();
     write_atomically(&outcome.dir.join(REPORT_FILE), page.as_bytes())
+}
+
+/// Writes the page of the run to which `run` was shrunk, if that still has its files.
+fn save_smallest_page(run: &VerdictDocument, settings: &Settings) -> Result<(), RunDirError> {
+    let smallest = run.reported();
+    if smallest.run_dir == run.run_dir || !has_recording(smallest.run_dir.as_ref()) {
+        return Ok(());
+    }
+    save_html(&CommandOutcome::from_run(smallest), settings)
 }
 
 /// Writes the complete report of a grade, with links to the reports of runs that exist.
@@ -147,6 +155,7 @@ pub(crate) fn save_failure_reports(
     // The others link to the pages of the runs that were shrunk.
     runs.sort_by_key(|run| run.reduction.is_none());
     for run in runs {
+        save_smallest_page(run, settings)?;
         let dir = Path::new(&run.run_dir);
         let links = LinkBase::default().with_saved_files(dir);
         let page = run_page(dir, run, Some(grade), &links, settings)?.render();

@@ -54,14 +54,8 @@ pub(crate) fn assert_concise_reports(cases: &[TestCase]) {
 /// has no evidence, counts up to the table of checks.
 fn count_lines_before_evidence(report: &str) -> usize {
     for (index, line) in report.lines().enumerate() {
-        let is_message_table_header =
-            line.trim_start().starts_with("op ") && line.contains("from → to");
-        if is_message_table_header {
-            // The message table starts with a header line and a separator line.
-            return index + 2;
-        }
-        let is_row_of_small_run = line.contains(" s  ");
-        if is_row_of_small_run {
+        let is_row = line.contains(" s  ");
+        if is_row {
             return index;
         }
         if line.contains("Last lines of stderr") {

@@ -4,6 +4,7 @@
 //! The nodes run in process with a simulated clock. `tests/zoo/processes.rs` runs the same nodes as
 //! real processes in virtual time.
 
+mod accounts;
 mod bugs;
 mod kafka_checks;
 mod maelstrom;

@@ -41,11 +41,15 @@ pub(in crate::render) fn blocks(
 
 /// Returns the findings of a campaign that is still running, and a row per cell. What it has not
 /// done yet is not missing.
-pub(in crate::render) fn running_blocks(campaign: &CampaignDocument) -> Vec<Block> {
+pub(in crate::render) fn running_blocks(
+    campaign: &CampaignDocument,
+    has_budget: bool,
+) -> Vec<Block> {
     let mut table = cell_table(campaign);
     for (row, result) in table.rows.iter_mut().zip(&campaign.cells) {
         if let [_, _, verdict, _, note] = &mut row[..] {
-            if result.invalid == result.known {
+            let is_finished = !has_budget && result.not_done.is_empty();
+            if result.invalid == result.known && !is_finished {
                 *verdict = Span::running().into();
             }
             *note = list_failures(result);

@@ -9,6 +9,8 @@ use crate::quote::escape_control;
 
 /// The marker in the score table for a weak item, which almost any program passes.
 const WEAK_MARKER: &str = "*";
+/// The number of passed items that keep their rows next to a failure.
+const MAX_PASSED_ROWS: usize = 3;
 
 /// Items that failed for the same reason.
 pub(in crate::render) type ItemGroup<'a> = Vec<&'a ItemResult>;
@@ -97,16 +99,28 @@ pub(in crate::render) fn describe_score(grade: &GradeDocument) -> String {
 pub(in crate::render) enum Reader {
     /// The output of the command, which has times and a total.
     Command,
+    /// The same with `--verbose`, which also marks the weak items for the author of the suite.
+    Verbose,
     /// The page of someone who has all results.
     Staff,
     /// The page that a student of a class gets.
     Student,
 }
 
+impl Reader {
+    fn is_page(self) -> bool {
+        matches!(self, Self::Staff | Self::Student)
+    }
+}
+
 /// Returns the score table for the output of a command, and its legend.
-pub(in crate::render) fn blocks(grade: &GradeDocument, causes: &[ItemGroup<'_>]) -> Vec<Block> {
-    let mut blocks = vec![Block::Table(score_table(grade, causes, Reader::Command))];
-    if grade.items.iter().any(|item| item.weak) {
+pub(in crate::render) fn blocks(
+    grade: &GradeDocument,
+    causes: &[ItemGroup<'_>],
+    reader: Reader,
+) -> Vec<Block> {
+    let mut blocks = vec![Block::Table(score_table(grade, causes, reader))];
+    if reader == Reader::Verbose && grade.items.iter().any(|item| item.weak) {
         blocks.push(Block::Paragraph(format!(
             "{WEAK_MARKER} Weak check: this item is so permissive that almost any program passes."
         )));
@@ -114,7 +128,8 @@ pub(in crate::render) fn blocks(grade: &GradeDocument, causes: &[ItemGroup<'_>])
     blocks
 }
 
-/// Returns a row per item. A failed item refers to its entry in `causes`, if it has one.
+/// Returns a row per item. A failed item refers to its entry in `causes`, if it has one. Below
+/// those in a terminal, the items that passed share a row.
 pub(in crate::render) fn score_table(
     grade: &GradeDocument,
     causes: &[ItemGroup<'_>],
@@ -125,19 +140,32 @@ pub(in crate::render) fn score_table(
         ("result", Column::Verdict),
         ("points", Column::Number),
     ];
-    if reader == Reader::Command {
+    if !reader.is_page() {
         columns.push(("time", Column::Number));
     }
     columns.push(("note", Column::Sentences));
 
     let mut table = Table::new("", &columns);
     table.is_compact = !causes.is_empty() || !grade.uncaught_warnings().is_empty();
+    let passed = Vec::from_iter(
+        grade
+            .items
+            .iter()
+            .filter(|item| item.verdict == Verdict::Valid),
+    );
+    let merges_passed = !reader.is_page() && !causes.is_empty() && passed.len() > MAX_PASSED_ROWS;
     for item in &grade.items {
-        let cause = cause_number(causes, item);
-        table.rows.push(item_row(item, cause, reader));
+        if item.verdict != Verdict::Valid || !merges_passed {
+            table
+                .rows
+                .push(item_row(item, cause_number(causes, item), reader));
+        }
+    }
+    if merges_passed {
+        table.rows.push(passed_row(&passed));
     }
 
-    if reader == Reader::Command {
+    if !reader.is_page() {
         let time_s: f64 = grade.items.iter().map(|item| item.time_s).sum();
         let points = format!("{} / {}", grade.points, grade.max_points);
         table.total = Some(vec![
@@ -151,9 +179,22 @@ pub(in crate::render) fn score_table(
     table
 }
 
+fn passed_row(items: &[&ItemResult]) -> Vec<Text> {
+    let points: Points = items.iter().map(|item| item.points).sum();
+    let max_points: u64 = items.iter().map(|item| u64::from(item.max_points)).sum();
+    let ids = Vec::from_iter(items.iter().map(|item| item.id.as_str()));
+    vec![
+        format!("{} others", items.len()).into(),
+        Span::verdict(Verdict::Valid).into(),
+        format!("{points} / {max_points}").into(),
+        format_seconds(items.iter().map(|item| item.time_s).sum()).into(),
+        ids.join(", ").into(),
+    ]
+}
+
 fn item_row(item: &ItemResult, cause: Option<usize>, reader: Reader) -> Vec<Text> {
     let mut verdict = Span::verdict(item.verdict);
-    if item.weak && reader == Reader::Command {
+    if item.weak && reader == Reader::Verbose {
         verdict.text += WEAK_MARKER;
     }
     let points = Span::points(item.verdict, item.decided_points()).text;
@@ -163,20 +204,31 @@ fn item_row(item: &ItemResult, cause: Option<usize>, reader: Reader) -> Vec<Text
         verdict.into(),
         format!("{points} / {}", item.max_points).into(),
     ];
-    if reader == Reader::Command {
+    if !reader.is_page() {
         row.push(format_seconds(item.time_s).into());
-        row.push(short_note(item, cause).into());
+        row.push(short_note(item, cause, reader).into());
     } else {
         row.push(long_note(item, cause, reader));
     }
     row
 }
 
-/// Returns the note of an item, or else its title. Often only the start fits into a terminal.
-fn short_note(item: &ItemResult, cause: Option<usize>) -> String {
-    let note = match item.note.as_str() {
-        "" => &item.title,
-        note => note,
+/// Returns the note of an item, or else its title. Only the author of the suite can strengthen a
+/// weak item, so a student does not get that note.
+pub(in crate::render) fn note_or_title(item: &ItemResult) -> &str {
+    if item.note.is_empty() || (item.weak && item.verdict == Verdict::Valid) {
+        &item.title
+    } else {
+        &item.note
+    }
+}
+
+/// Returns the note in a terminal, into which often only the start fits.
+fn short_note(item: &ItemResult, cause: Option<usize>, reader: Reader) -> String {
+    let note = if reader == Reader::Verbose && !item.note.is_empty() {
+        &item.note
+    } else {
+        note_or_title(item)
     };
     match cause {
         Some(number) => format!("{number}. {note}"),
@@ -191,7 +243,6 @@ fn long_note(item: &ItemResult, cause: Option<usize>, reader: Reader) -> Text {
         text.push(" (hidden)");
     }
 
-    // Only the author of the suite can strengthen a weak item.
     let shows_note = !item.note.is_empty() && (!item.weak || reader == Reader::Staff);
     if let Some(number) = cause {
         text.push(" · ");

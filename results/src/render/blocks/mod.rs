@@ -1,9 +1,10 @@
-//! The content of campaigns, classes and grades, independent of any format.
+//! The content of failures, campaigns, classes and grades, independent of any format.
 //!
 //! Each submodule turns a document into paragraphs, tables and sections. The modules `blocks` in
 //! `terminal` and `html`, and `export::markdown`, print them. All text is unescaped.
 
 mod accepted;
+pub(super) mod account;
 pub(super) mod campaign;
 pub(super) mod class;
 pub(super) mod grade;
@@ -12,7 +13,7 @@ use std::path::{Path, PathBuf};
 
 use checker::Verdict;
 
-use crate::document::Points;
+use crate::document::{Mismatch, Points, SequenceRow};
 use crate::run_dir::replay_command;
 
 /// The semantic role of a piece of text, which determines its colour.
@@ -238,12 +239,67 @@ impl Section {
     }
 }
 
+/// An anomaly, with the messages that prove it.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Proof {
+    pub(super) title: String,
+    /// The anomaly's summary, unless the reader has just seen it.
+    pub(super) summary: String,
+    /// The reasoning that shows the contradiction.
+    pub(super) steps: Vec<String>,
+    /// Sentences about the run and about `rows`.
+    pub(super) remarks: String,
+    pub(super) rows: Vec<SequenceRow>,
+}
+
+/// Lines whose indentation matters, such as a stack or the output of a program.
+#[derive(Debug, Clone)]
+pub(super) struct Log {
+    /// The heading. A stack trace needs none.
+    pub(super) title: String,
+    pub(super) lines: Vec<String>,
+    pub(super) kind: LogKind,
+}
+
+/// The source of the lines of a [`Log`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum LogKind {
+    /// The harness has written them.
+    Facts,
+    /// A program has written them about an error.
+    Error,
+    /// A running program has written them. A terminal cuts long lines.
+    Routine,
+}
+
+impl Log {
+    /// Returns a block, unless there are no lines.
+    fn block(kind: LogKind, title: impl Into<String>, lines: Vec<String>) -> Option<Block> {
+        let title = title.into();
+        (!lines.is_empty()).then_some(Block::Log(Self { title, lines, kind }))
+    }
+}
+
+/// The wrong responses of a transcript.
+#[derive(Debug, Clone)]
+pub(super) struct Transcript {
+    pub(super) requests: Vec<String>,
+    pub(super) mismatches: Vec<Mismatch>,
+    /// Both, laid out in columns.
+    pub(super) lines: Vec<String>,
+}
+
 /// A part of a report.
 #[derive(Debug, Clone)]
 pub(super) enum Block {
     Paragraph(String),
     /// The lines of a file, which the reader copies.
     Code(Vec<String>),
+    /// Sentences that each start a line.
+    Notes(Vec<String>),
     Section(Section),
     Table(Table),
+    Proof(Proof),
+    Log(Log),
+    Transcript(Transcript),
 }

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use super::report::{ReportCase, TestReport};
 use crate::document::{GradeDocument, ItemResult};
+use crate::render::terminal::to_plain_text;
 
 /// Renders a grade as Gradescope's `results.json`.
 ///
@@ -65,7 +66,7 @@ fn test_entry(case: &ReportCase, number: usize) -> Value {
         "{}: {}\n\n{}",
         case.verdict.label(),
         case.note,
-        case.details
+        to_plain_text(&case.account)
     );
     json!({
         "name": case.name,

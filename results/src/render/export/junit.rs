@@ -11,16 +11,11 @@ use checker::Verdict;
 use checker::report::{CheckResult, TestStatus};
 use quick_junit::{NonSuccessKind, Report, SerializeError, TestCase, TestCaseStatus, TestSuite};
 
-use crate::document::{Evidence, GradeDocument, ItemResult, MultiRunDocument, VerdictDocument};
+use crate::document::{GradeDocument, ItemResult, MultiRunDocument, VerdictDocument};
 use crate::quote::escape_control;
 use crate::render::Style;
-use crate::render::terminal::{failure_report, render_evidence};
-
-/// The text style for evidence in failure descriptions.
-const STYLE: Style = Style {
-    colour: false,
-    width: 100,
-};
+use crate::render::blocks::account::Account;
+use crate::render::terminal::{failure_report, to_plain_text};
 
 /// Renders a run as a JUnit test suite with one case per check, or per test of a task.
 pub fn run_to_junit(run: &VerdictDocument) -> Result<String, SerializeError> {
@@ -118,7 +113,8 @@ pub fn grade_to_junit(grade: &GradeDocument) -> Result<String, SerializeError> {
 pub fn report_to_junit(test_report: &crate::render::TestReport) -> Result<String, SerializeError> {
     let mut suite = TestSuite::new(test_report.name.as_str());
     for entry in &test_report.cases {
-        let text = format!("{}\n\n{}\n{}", entry.note, entry.details, entry.replay);
+        let account = to_plain_text(&entry.account);
+        let text = format!("{}\n\n{account}\n{}", entry.note, entry.replay);
         let mut case = TestCase::new(
             escape_control(&entry.name),
             status(entry.verdict, &entry.note, entry.verdict.as_str(), &text),
@@ -151,7 +147,7 @@ fn add_properties(suite: &mut TestSuite, run: &VerdictDocument) {
 }
 
 fn check_case(check: &CheckResult, run: &VerdictDocument) -> TestCase {
-    let text = check_text(check, &run.evidence);
+    let text = check_text(check, run);
     let kind = check
         .anomalies
         .first()
@@ -182,7 +178,7 @@ fn test_cases(check: &CheckResult, run: &VerdictDocument) -> Vec<TestCase> {
         let status = match (test.status, anomaly) {
             (_, Some(anomaly)) => {
                 let details = CheckResult::from_anomaly(&name, anomaly.clone());
-                let text = check_text(&details, &run.evidence);
+                let text = check_text(&details, run);
                 status(verdict, &anomaly.details(), anomaly.kind.as_str(), &text)
             }
             (TestStatus::Failed, None) => status(verdict, "The test failed.", "wrong-exit", ""),
@@ -208,8 +204,8 @@ fn test_cases(check: &CheckResult, run: &VerdictDocument) -> Vec<TestCase> {
     cases
 }
 
-fn check_text(check: &CheckResult, evidence: &Evidence) -> String {
-    let details = render_evidence(check, evidence, STYLE);
+fn check_text(check: &CheckResult, run: &VerdictDocument) -> String {
+    let details = to_plain_text(&Account::of_run(run).check_blocks(check));
     format!("{}\n\n{details}", check.summary)
 }
 
@@ -252,7 +248,7 @@ fn item_status(item: &ItemResult, failed_run: Option<&VerdictDocument>) -> TestC
         return status(item.verdict, note, "mismatch", &text);
     };
 
-    let report = failure_report(run, STYLE);
+    let report = failure_report(run, Style::FILE);
     let seed = crate::seed::display(&run.seed);
     let text = format!("{note}\n\n{report}\nseed {seed}\n{}\n", run.replay);
     status(item.verdict, note, first_anomaly_kind(run), &text)

@@ -2,17 +2,46 @@
 
 use std::path::Path;
 
+use super::mermaid::sequence_diagram;
 use crate::quote::{escape_and_truncate_middle, escape_control};
-use crate::render::blocks::{Block, Column, Section, Span, Table, Text, Tone};
+use crate::render::Style;
+use crate::render::blocks::{Block, Column, Proof, Section, Span, Table, Text, Tone};
+use crate::render::terminal::render_sequence;
 
 /// Renders a block of the result in `dir`. The output may be truncated after any of the parts.
 pub(super) fn render_block(block: &Block, dir: &Path) -> Vec<String> {
     match block {
-        Block::Paragraph(text) => vec![format!("\n{}\n", escape_markdown(text))],
+        Block::Paragraph(text) => vec![render_paragraph(text)],
+        Block::Notes(notes) => notes.iter().map(|note| render_paragraph(note)).collect(),
         Block::Code(lines) => vec![render_code(lines)],
+        Block::Transcript(transcript) => vec![render_code(&transcript.lines)],
+        Block::Log(log) if log.title.is_empty() => vec![render_code(&log.lines)],
+        Block::Log(log) => {
+            vec![render_paragraph(&format!("{}:", log.title)) + &render_code(&log.lines)]
+        }
+        Block::Proof(proof) => vec![render_proof(proof)],
         Block::Section(section) => vec![render_section(section, dir)],
         Block::Table(table) => render_table(table, dir),
     }
+}
+
+fn render_paragraph(text: &str) -> String {
+    if text.is_empty() {
+        return String::new();
+    }
+    format!("\n{}\n", escape_markdown(text))
+}
+
+fn render_proof(proof: &Proof) -> String {
+    let mut text = format!("\n**{}**\n", escape_markdown(&proof.title));
+    let summary = [&proof.summary].into_iter();
+    for paragraph in summary.chain(&proof.steps).chain([&proof.remarks]) {
+        text += &render_paragraph(paragraph);
+    }
+
+    let rows = render_sequence(&proof.rows, Style::FILE);
+    text += &render_code(&Vec::from_iter(rows.lines().map(str::to_owned)));
+    text + &sequence_diagram(&proof.rows)
 }
 
 fn render_section(section: &Section, dir: &Path) -> String {

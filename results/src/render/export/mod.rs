@@ -5,6 +5,7 @@ mod github;
 mod gradescope;
 pub(crate) mod junit;
 mod markdown;
+mod mermaid;
 mod report;
 mod reproduction;
 #[cfg(test)]

@@ -10,20 +10,16 @@ use serde::Serialize;
 
 use crate::campaign::{CampaignDir, CampaignDocument, CellResult, Records};
 use crate::document::{
-    ClassDocument, EvidenceMessage, FindingKey, GradeDocument, ItemResult, Points, Submission,
-    VerdictDocument,
+    ClassDocument, FindingKey, GradeDocument, ItemResult, Points, Submission, VerdictDocument,
 };
 use crate::outcome::{CommandOutcome, ResultDocument};
+use crate::render::blocks::account::output::stack_trace;
+use crate::render::blocks::account::{self, Account, Detail};
+use crate::render::blocks::grade::{Reader, group_by_cause, note_or_title};
 use crate::render::blocks::{self, Block, Column, Span, Table};
 use crate::render::messages::explanation_steps;
-use crate::render::terminal::style::Style;
-use crate::render::terminal::{item_details, render_evidence};
 use crate::run_dir::replay_command;
 
-const STYLE: Style = Style {
-    colour: false,
-    width: 100,
-};
 /// The maximum number of failed campaign runs whose verdict files are read for evidence.
 const MAX_LOADED_RUNS: usize = 20;
 /// The maximum number of mistakes of a class, and of submissions in each list.
@@ -72,15 +68,15 @@ pub struct ReportCase {
     /// The failure, without its location. A transcript or a build has only a kind.
     #[serde(skip)]
     pub(crate) finding: Option<FindingKey>,
-    /// The evidence, as lines of text.
+    /// The account of the failure.
     #[serde(skip)]
-    pub(crate) details: String,
+    pub(super) account: Vec<Block>,
+    /// Whether the account of another case explains this failure too.
+    #[serde(skip)]
+    pub(super) is_consequence: bool,
     /// The steps that explain the first anomaly.
     #[serde(skip)]
     pub(super) steps: Vec<String>,
-    /// The messages that the first anomaly refers to.
-    #[serde(skip)]
-    pub(super) witness: Vec<EvidenceMessage>,
     /// The Gradescope visibility, if the suite sets one.
     #[serde(skip)]
     pub(super) visibility: Option<String>,
@@ -136,22 +132,27 @@ impl ReportCase {
         };
 
         self.finding = Some(FindingKey::from_check(check).without_location());
-        self.details = render_evidence(check, &run.evidence, STYLE);
         if let Some(anomaly) = check.anomalies.first() {
             self.steps = explanation_steps(&anomaly.steps);
-            self.witness = run
-                .evidence
-                .messages
-                .iter()
-                .filter(|message| anomaly.messages.contains(&message.id))
-                .cloned()
-                .collect();
         }
+
+        self.is_consequence = check.name == self.name && run.cause_of(check).is_some();
+        let account = Account::of_smallest(run).with_summaries();
+        self.account = if VerdictDocument::primary_failure(&run.checks) == Some(check) {
+            self.replay.clone_from(&run.reported().replay);
+            let trace = run.evidence.uncaught.as_ref().and_then(stack_trace);
+            trace
+                .into_iter()
+                .chain(account.blocks(Detail::Short))
+                .collect()
+        } else {
+            Account::of_run(run).with_summaries().check_blocks(check)
+        };
         self
     }
 
     /// Returns the points earned, or `None` for a submission without a score.
-    pub(super) fn score(&self) -> Option<Points> {
+    pub(in crate::render) fn score(&self) -> Option<Points> {
         if self.not_graded {
             None
         } else {
@@ -193,11 +194,7 @@ impl ReportCase {
     }
 
     fn from_item(item: &ItemResult) -> Self {
-        let note = if item.note.is_empty() {
-            &item.title
-        } else {
-            &item.note
-        };
+        let note = note_or_title(item);
         let finding = match item.failed_run().and_then(VerdictDocument::primary_finding) {
             Some(key) => key.without_location(),
             None => FindingKey::from_kind(item.failure_kind()),
@@ -208,7 +205,7 @@ impl ReportCase {
             max_points: item.max_points,
             time_s: item.time_s,
             visibility: item.visibility.clone(),
-            details: item_details(item, STYLE),
+            account: account::item::blocks(item, item.failed_run()),
             finding: (item.verdict != Verdict::Valid).then_some(finding),
             ..Self::new(&item.id, item.verdict, note).with_evidence(run)
         }
@@ -344,9 +341,13 @@ impl TestReport {
     #[must_use]
     pub fn from_grade(grade: &GradeDocument) -> Self {
         let summary = format!("{} of {} points.", grade.points, grade.max_points);
-        let cases = grade.items.iter().map(ReportCase::from_item).collect();
+        let mut cases = Vec::from_iter(grade.items.iter().map(ReportCase::from_item));
+        let leaders = Vec::from_iter(group_by_cause(grade).iter().map(|items| &items[0].id));
+        for case in &mut cases {
+            case.is_consequence = !leaders.contains(&&case.name);
+        }
         Self {
-            blocks: blocks::grade::blocks(grade, &[]),
+            blocks: blocks::grade::blocks(grade, &[], Reader::Command),
             ..Self::new(&grade.suite, grade.verdict, &summary, cases)
         }
     }

@@ -3,9 +3,9 @@
 use serde_json::{Value, json};
 
 use super::*;
-use crate::document::fixtures;
+use crate::document::{SequenceRow, fixtures};
 use crate::outcome::{CommandOutcome, ResultDocument};
-use crate::render::blocks::Block;
+use crate::render::blocks::{Block, Log, LogKind, Proof};
 
 const HOSTILE: &str = "=1,\"x\" # SKIP | <img>\n  ::error::x\r##[error]```\nok 9 %0A";
 
@@ -15,13 +15,31 @@ fn hostile_report(count: usize) -> TestReport {
     let mut case = report
         .cases
         .iter()
-        .find(|case| !case.witness.is_empty())
+        .find(|case| !case.account.is_empty())
         .expect("a case has evidence")
         .clone();
     case.name = HOSTILE.to_owned();
     case.note = HOSTILE.to_owned();
-    case.details = HOSTILE.to_owned();
-    case.witness[0].body = HOSTILE.to_owned();
+    let row = SequenceRow {
+        src: HOSTILE.to_owned(),
+        dests: vec![HOSTILE.to_owned()],
+        text: HOSTILE.to_owned(),
+        outcome: HOSTILE.to_owned(),
+        ..SequenceRow::default()
+    };
+    case.account = vec![
+        Block::Proof(Proof {
+            title: HOSTILE.to_owned(),
+            summary: HOSTILE.to_owned(),
+            rows: vec![row],
+            ..Proof::default()
+        }),
+        Block::Log(Log {
+            title: HOSTILE.to_owned(),
+            lines: vec![HOSTILE.to_owned()],
+            kind: LogKind::Error,
+        }),
+    ];
 
     report.cases = vec![case; count];
     report.blocks = vec![Block::Table(report::check_table(&report.cases))];

@@ -1,15 +1,15 @@
 //! CSV and Markdown. Names and notes can contain program output, so each format escapes them.
 
+use std::path::Path;
+
 use super::markdown::{code_block, escape_markdown, render_block};
 use super::report::{ReportCase, TestReport};
 use super::reproduction::reproduction_section;
-use crate::document::{EvidenceMessage, Points};
-use crate::quote::{escape_and_truncate_middle, escape_formula};
+use crate::document::Points;
+use crate::quote::escape_formula;
 
 /// The maximum number of failures whose evidence is included in Markdown.
 const MAX_DETAILED_FAILURES: usize = 10;
-/// The maximum number of messages in a sequence diagram.
-const MAX_DIAGRAM_MESSAGES: usize = 24;
 
 impl TestReport {
     /// Renders the report as CSV with one row per case. For a class, there is also one column per
@@ -59,8 +59,8 @@ impl TestReport {
         header
     }
 
-    /// Renders the findings and tables in Markdown, followed by the first failures with sequence
-    /// diagrams. Truncates the output to at most `max_bytes`.
+    /// Renders the findings and tables in Markdown, followed by the accounts of the first
+    /// failures. Truncates the output to at most `max_bytes`.
     #[must_use]
     pub fn to_markdown(&self, max_bytes: usize) -> String {
         const TRUNCATION_NOTICE: &str = "\nOutput truncated.\n\n";
@@ -80,13 +80,13 @@ impl TestReport {
             .blocks
             .iter()
             .flat_map(|block| render_block(block, &self.dir));
+        let steps = self.run.as_deref().and_then(reproduction_section);
         let failures = self
             .cases
             .iter()
-            .filter(|case| !case.details.is_empty())
+            .filter(|case| !case.account.is_empty() && !case.is_consequence)
             .take(MAX_DETAILED_FAILURES)
-            .map(failure_section);
-        let steps = self.run.as_deref().and_then(reproduction_section);
+            .map(|case| failure_section(case, &self.dir));
         for part in blocks.chain(steps).chain(failures) {
             if !fits(text.len() + part.len()) {
                 return text + TRUNCATION_NOTICE;
@@ -114,63 +114,18 @@ fn write_csv_row(writer: &mut csv::Writer<Vec<u8>>, cells: &[String]) {
         .expect("writing to memory cannot fail");
 }
 
-fn failure_section(case: &ReportCase) -> String {
-    let code = code_block(case.details.lines().chain(["", &case.replay]));
-    format!(
-        "\n### {}\n\n{}{code}",
-        escape_markdown(&case.name),
-        sequence_diagram(&case.witness)
-    )
-}
-
-/// Renders the last messages of `witness` as a Mermaid sequence diagram.
-fn sequence_diagram(witness: &[EvidenceMessage]) -> String {
-    if witness.is_empty() {
-        return String::new();
-    }
-
-    let skipped = witness.len().saturating_sub(MAX_DIAGRAM_MESSAGES);
-    let mut participants = Vec::new();
-    let mut arrows = String::new();
-    for message in &witness[skipped..] {
-        let src = intern(&mut participants, &message.src);
-        let dest = intern(&mut participants, &message.dest);
-        let is_dropped = message.steps.iter().any(|step| step.event == "drop");
-        let arrow = if is_dropped { "--x" } else { "->>" };
-        arrows += &format!(
-            "  p{src}{arrow}p{dest}: {}\n",
-            escape_mermaid(&message.body)
+fn failure_section(case: &ReportCase, dir: &Path) -> String {
+    let mut text = format!("\n### {}\n", escape_markdown(&case.name));
+    text.extend(
+        case.account
+            .iter()
+            .flat_map(|block| render_block(block, dir)),
+    );
+    if !case.replay.is_empty() {
+        text += &format!(
+            "\nTo replay it with Splitbrain:\n\n{}",
+            code_block([&*case.replay])
         );
     }
-
-    let mut declarations = String::new();
-    for (index, name) in participants.iter().enumerate() {
-        declarations += &format!("  participant p{index} as {}\n", escape_mermaid(name));
-    }
-    format!("```mermaid\nsequenceDiagram\n{declarations}{arrows}```\n\n")
-}
-
-/// Returns the index of `name` in `names`, after adding it if it is new.
-fn intern<'a>(names: &mut Vec<&'a str>, name: &'a str) -> usize {
-    if let Some(index) = names.iter().position(|known| *known == name) {
-        return index;
-    }
-    names.push(name);
-    names.len() - 1
-}
-
-/// Truncates a label. Characters other than ASCII letters, digits and spaces become numeric
-/// entities.
-fn escape_mermaid(text: &str) -> String {
-    const MAX_CHARS: usize = 70;
-
-    let mut label = String::new();
-    for character in escape_and_truncate_middle(text, MAX_CHARS).chars() {
-        if character.is_ascii_alphanumeric() || character == ' ' {
-            label.push(character);
-        } else {
-            label += &format!("#{};", u32::from(character));
-        }
-    }
-    label
+    text
 }

@@ -2,10 +2,13 @@
 
 use maud::{Markup, html};
 
-use super::layout::{LinkBase, encode, render_code_spans};
-use super::table::{Cell, titled_table};
+use super::layout::{LinkBase, encode, log_block, render_code_spans};
+use super::sequence::render_sequence;
+use super::table::{Cell, Controls, table, titled_table};
+use crate::document::Mismatch;
 use crate::quote::escape_control;
-use crate::render::blocks::{Block, Column, Link, Span, Table, Text, Tone};
+use crate::render::blocks::{Block, Column, Link, Proof, Span, Table, Text, Tone, Transcript};
+use crate::render::messages::escape_and_truncate_message;
 use crate::run_dir::REPORT_FILE;
 
 /// Renders blocks.
@@ -17,6 +20,10 @@ pub(super) fn render_blocks(blocks: &[Block], links: &LinkBase) -> Markup {
                 Block::Code(lines) => {
                     pre.log { @for line in lines { (escape_control(line)) "\n" } }
                 }
+                Block::Notes(notes) => { @for note in notes { (render_prose(note)) } }
+                Block::Proof(proof) => { (render_proof(proof)) }
+                Block::Log(log) => { (log_block(&log.title, &log.lines)) }
+                Block::Transcript(transcript) => { (render_transcript(transcript)) }
                 Block::Section(section) => {
                     section.card {
                         h3 { (render_span(&section.title, links)) }
@@ -27,6 +34,77 @@ pub(super) fn render_blocks(blocks: &[Block], links: &LinkBase) -> Markup {
                     @let title = if table.title.is_empty() { "Results" } else { &table.title };
                     (titled_table(title, &table.head(), &render_rows(table, links)))
                 }
+            }
+        }
+    }
+}
+
+/// Renders the account of a failure. Its tables are short, and belong to the section around them.
+pub(super) fn render_account(blocks: &[Block]) -> Markup {
+    let links = LinkBase::default();
+    html! {
+        @for block in blocks {
+            @if let Block::Table(content) = block {
+                h3 { (escape_control(&content.title)) }
+                @let rows = render_rows(content, &links);
+                (table(&content.title, &content.head(), Controls::None, &rows))
+            } @else {
+                (render_blocks(std::slice::from_ref(block), &links))
+            }
+        }
+    }
+}
+
+fn render_prose(text: &str) -> Markup {
+    let text = escape_and_truncate_message(text);
+    html! { @if !text.is_empty() { p.prose { (render_code_spans(&text)) } } }
+}
+
+fn render_proof(proof: &Proof) -> Markup {
+    html! {
+        h3 { (escape_control(&proof.title)) }
+        (render_prose(&proof.summary))
+        @if !proof.steps.is_empty() {
+            ol { @for step in &proof.steps { li { (step) } } }
+        }
+        (render_prose(&proof.remarks))
+        (render_sequence(&proof.rows))
+    }
+}
+
+fn render_transcript(transcript: &Transcript) -> Markup {
+    let Some((first, later)) = transcript.mismatches.split_first() else {
+        return log_block("", &transcript.lines);
+    };
+    html! {
+        (log_block("Last requests and responses", &transcript.requests))
+        (render_mismatch(first))
+        @if !later.is_empty() {
+            details {
+                summary { "Later responses that are also wrong" }
+                @for mismatch in later { (render_mismatch(mismatch)) }
+            }
+        }
+    }
+}
+
+/// Renders an expected line of a transcript next to the actual one.
+fn render_mismatch(mismatch: &Mismatch) -> Markup {
+    html! {
+        dl.diff {
+            dt { "Expected" }
+            dd { code { (escape_control(&mismatch.expected)) } }
+            dt { "Actual" }
+            dd {
+                @if let Some(line) = &mismatch.actual {
+                    code { (escape_and_truncate_message(line)) }
+                } @else {
+                    "no matching line"
+                }
+            }
+            @if !mismatch.difference.is_empty() {
+                dt { "Difference" }
+                dd { mark { (render_code_spans(&escape_control(&mismatch.difference))) } }
             }
         }
     }

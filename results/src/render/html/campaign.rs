@@ -63,7 +63,7 @@ pub fn running_campaign_page(
         div.text {
             (running_headline(&about(campaign, records), &progress))
             (run_count_tiles(&campaign.cells))
-            (render_blocks(&running_blocks(campaign), links))
+            (render_blocks(&running_blocks(campaign, records.manifest.budget.is_some()), links))
             (fault_matrix(records))
         }
         (table_script())

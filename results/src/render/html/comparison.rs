@@ -2,37 +2,43 @@
 
 use maud::html;
 
-use super::layout::{about_line, command_block, render_code_spans};
+use super::blocks::render_rows;
+use super::layout::{LinkBase, command_block, render_code_spans, split_first_sentence};
 use super::page::HtmlPage;
-use super::table::{Cell, table_script, titled_table};
+use super::table::{table_script, titled_table};
 use crate::outcome::CommandOutcome;
 use crate::quote::{escape_control, shell_quote};
-use crate::render::{ReportComparison, TestReport};
+use crate::render::ReportComparison;
 
-/// Renders the cases whose result differs.
+/// Renders the cases whose result differs. `urls` lead to the pages of `before` and `after`.
 #[must_use]
-pub fn comparison_page(before: &CommandOutcome, after: &CommandOutcome) -> HtmlPage {
-    let reports = [before, after].map(TestReport::from_outcome);
-    let comparison = ReportComparison::new(&reports[0], &reports[1]);
-    let dirs = [before, after].map(|outcome| shell_quote(&outcome.dir.to_string_lossy()));
+pub fn comparison_page(
+    before: &CommandOutcome,
+    after: &CommandOutcome,
+    urls: [&str; 2],
+) -> HtmlPage {
+    let comparison = ReportComparison::new(before, after);
+    let sides = comparison.sides();
+    let dirs = sides.map(|(_, side)| shell_quote(&side.dir));
+    let summary = comparison.summary();
+    let (headline, remarks) = split_first_sentence(&summary);
+    let changes = comparison.table();
+    let rows = render_rows(&changes, &LinkBase::default());
 
-    let mut rows = Vec::new();
-    for mut texts in comparison.rows() {
-        let note = texts.pop().unwrap_or_default();
-        let mut cells = Vec::from_iter(texts.iter().map(|text| Cell::new(&*escape_control(text))));
-        cells.push(Cell::wide(render_code_spans(&escape_control(&note))));
-        rows.push(cells);
-    }
-
-    let name = &reports[1].name;
     let body = html! {
         div.text {
-            (about_line(&[name.clone(), "compared with the previous result".to_owned()]))
-            h1 { (comparison.summary()) }
-            (titled_table("Changes", &ReportComparison::HEAD, &rows))
+            h1 { (headline) }
+            @if !remarks.is_empty() { p.notice { (render_code_spans(&escape_control(remarks))) } }
+            dl.diff {
+                @for ((label, side), url) in sides.iter().zip(urls) {
+                    dt { (label) }
+                    dd { a href=(url) { (escape_control(&side.subject)) } ", " (side.time) }
+                }
+            }
+            (titled_table("Changes", &changes.head(), &rows))
             (command_block(&format!("splitbrain report --compare {}", dirs.join(" "))))
         }
         (table_script())
     };
-    HtmlPage::new(format!("Changes: {name}"), body)
+    HtmlPage::new(format!("Changes: {}", sides[1].1.subject), body)
 }

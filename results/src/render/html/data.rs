@@ -72,7 +72,12 @@ impl ColumnWriter {
 
 /// Returns the fields of an anomaly that the viewer script reads.
 fn viewer_entry(trace: &Trace, anomaly: &Anomaly) -> Value {
-    let messages = trace.evidence_messages(anomaly);
+    let is_first = trace.anomalies.first() == Some(anomaly);
+    let related: &[u64] = if is_first {
+        &trace.account_messages
+    } else {
+        &[]
+    };
     let lines: Vec<u64> = anomaly.ops.iter().map(|index| index + 1).collect();
     json!({
         "kind": anomaly.kind,
@@ -81,8 +86,8 @@ fn viewer_entry(trace: &Trace, anomaly: &Anomaly) -> Value {
         "steps": explanation_steps(&anomaly.steps),
         "meaning": anomaly.kind.meaning(),
         "lines": lines,
-        "messages": messages.direct,
-        "related": messages.related,
+        "messages": trace.witness_messages(anomaly),
+        "related": related,
         "node_events": trace.find_node_events(anomaly),
     })
 }
@@ -113,6 +118,7 @@ fn to_columnar_json(trace: &Trace) -> Vec<u8> {
     out.write_field("names", &trace.names);
     out.write_field("nodeCount", &trace.node_count);
     out.write_field("faults", &trace.faults);
+    out.write_field("rounds", &trace.round_starts_us);
 
     let findings: Vec<Value> = trace
         .anomalies

@@ -6,30 +6,26 @@ use std::path::Path;
 use checker::Verdict;
 use maud::{Markup, html};
 
-use super::blocks::render_rows;
-use super::item_evidence::{item_evidence, remove_log_paths};
+use super::blocks::{render_account, render_rows};
 use super::layout::{
     LinkBase, about_line, command_block, headline, render_code_spans, verdict_bar,
 };
+use super::log_paths::remove_log_paths;
 use super::page::HtmlPage;
 use super::run::uncaught_notice;
 use super::table::{Cell, Controls, table};
 use crate::document::{GradeDocument, ItemCause, ItemResult, Points, VerdictDocument};
+use crate::render::blocks::account;
 use crate::render::blocks::grade::{
     ItemGroup, Reader, broken_rule, cause_anchor, cause_title, describe_score, group_by_cause,
     score_table,
 };
 use crate::run_dir::{REPORT_FILE, START_DIR};
-use crate::trace::Trace;
 
 /// Renders the report that a student may see. Nothing in it depends on the results of hidden items.
-/// For a submission of a class, it refers to no other file. `read_trace` loads a run for a diagram.
+/// For a submission of a class, it refers to no other file.
 #[must_use]
-pub fn student_grade_page(
-    grade: &GradeDocument,
-    links: &LinkBase,
-    read_trace: &dyn Fn(&VerdictDocument) -> Option<Trace>,
-) -> HtmlPage {
+pub fn student_grade_page(grade: &GradeDocument, links: &LinkBase) -> HtmlPage {
     let has_set_total = grade
         .adjustment
         .as_ref()
@@ -47,19 +43,17 @@ pub fn student_grade_page(
     let page = GradePage {
         grade: &visible,
         links: grade.student_args.is_none().then_some(links),
-        read_trace,
     };
     page.render(notice)
 }
 
-/// Renders the report with all items. It links to the runs instead of drawing them.
+/// Renders the report with all items.
 #[must_use]
 pub fn staff_grade_page(grade: &GradeDocument, links: &LinkBase) -> HtmlPage {
     let notice = "This page is for the staff. Give students report.html instead.";
     let page = GradePage {
         grade,
         links: Some(links),
-        read_trace: &|_| None,
     };
     page.render(grade.has_staff_page().then_some(notice))
 }
@@ -68,7 +62,6 @@ struct GradePage<'a> {
     grade: &'a GradeDocument,
     /// `None` if the reader does not have the other results.
     links: Option<&'a LinkBase>,
-    read_trace: &'a dyn Fn(&VerdictDocument) -> Option<Trace>,
 }
 
 impl GradePage<'_> {
@@ -153,12 +146,18 @@ impl GradePage<'_> {
         let start = self.grade.start.as_deref();
         let run = leaf.failed_run().or(start);
         let reported = run.map(VerdictDocument::reported);
-        let large_run = reported.filter(|run| run.evidence.sequence.is_empty());
-        let trace = large_run.and_then(self.read_trace);
+        let anomaly = reported.and_then(VerdictDocument::primary_anomaly);
         let start_page = Path::new(START_DIR).join(REPORT_FILE);
 
         html! {
-            (item_evidence(leaf, run, trace.as_ref()))
+            p.prose { (render_code_spans(&leaf.note)) }
+            (render_account(&account::item::blocks(leaf, run)))
+            @if let Some(anomaly) = anomaly {
+                details {
+                    summary { "About " (anomaly.kind) " in general" }
+                    p.prose { (render_code_spans(anomaly.kind.meaning())) }
+                }
+            }
             @if let Some(links) = self.links {
                 @if let Some(run) = reported { (command_block(&run.replay)) }
                 @if let Some(url) = start.and_then(|_| links.existing_url(&start_page)) {
@@ -268,7 +267,6 @@ mod tests {
         let page = GradePage {
             grade: &grade,
             links: None,
-            read_trace: &|_| None,
         };
         let has_command = |item: &ItemResult| page.failure(item, item).0.contains("--item");
 

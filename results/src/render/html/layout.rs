@@ -148,7 +148,7 @@ pub(super) fn command_block(text: &str) -> Markup {
 pub(super) fn log_block(title: &str, lines: &[String]) -> Markup {
     html! {
         @if !lines.is_empty() {
-            h3 { (title) }
+            @if !title.is_empty() { h3 { (render_code_spans(&escape_control(title))) } }
             pre.log { @for line in lines { (escape_control(line)) "\n" } }
         }
     }

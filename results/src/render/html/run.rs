@@ -6,18 +6,18 @@ use checker::formatting::pluralize;
 use checker::report::CheckResult;
 use maud::{Markup, html};
 
+use super::blocks::render_account;
 use super::cycle::{is_cycle, render_cycle};
-use super::layout::{LinkBase, badge, command_block, headline, log_block, render_code_spans};
+use super::layout::{LinkBase, badge, command_block, headline, render_code_spans};
 use super::page::HtmlPage;
 use super::performance::render_performance;
-use super::sequence::render_whole_run;
 use super::smallest::SmallestRun;
 use super::table::{Cell, Controls, table};
 use super::viewer::render_viewer;
 use crate::document::{UncaughtError, VerdictDocument};
 use crate::quote::{escape_and_truncate_end, escape_control};
-use crate::render::Style;
-use crate::render::terminal::{render_node_state, trace_excerpt};
+use crate::render::blocks::account::output::stack_trace;
+use crate::render::blocks::account::{Account, Detail, describe_round};
 use crate::run_dir::REPORT_FILE;
 use crate::trace::Trace;
 
@@ -36,16 +36,17 @@ pub fn run_page(
     let seed = format!("seed {}", crate::seed::display(&run.seed));
     let about = [
         run.workload.clone(),
-        run.bin.join(" "),
+        run.program(),
         pluralize(run.hosts().count(), "node"),
         seed.clone(),
+        describe_round(run).unwrap_or_default(),
         pluralize(run.stats.ops.invoked, "operation"),
     ];
 
     let plots = render_performance(trace);
     let has_viewer = !trace.events.is_empty();
     let cycle = render_first_cycle(run, trace);
-    let state = node_state(run);
+    let account = Account::of_run(run).with_summaries().blocks(Detail::Full);
 
     let header = html! {
         header.compact {
@@ -57,7 +58,7 @@ pub fn run_page(
                         @if let Some(url) = &smallest_url { a href=(url) { (other.origin) } }
                     }
                     @if has_viewer { a href="#viewer" { "Messages" } }
-                    @if !state.is_empty() { a href="#state" { (state_title(run)) } }
+                    @if !account.is_empty() { a href="#account" { "What happened" } }
                     @if cycle.is_some() { a href="#cycle" { "Cycle" } }
                     @if !plots.0.is_empty() { a href="#plots" { "Plots" } }
                     a href="#checks" { "Checks" }
@@ -69,8 +70,8 @@ pub fn run_page(
     let details = html! {
         div.text {
             @if let Some(error) = &run.evidence.uncaught { (uncaught_notice(error)) }
-            @if !state.is_empty() {
-                section #state { h2 { (state_title(run)) } pre tabindex="0" { (state) } }
+            @if !account.is_empty() {
+                section #account { h2 { "What happened" } (render_account(&account)) }
             }
             @if let Some(cycle) = &cycle { (cycle) }
             (plots) (render_checks(run))
@@ -100,23 +101,14 @@ pub fn run_page(
     )
 }
 
-/// Returns the title for the text of [`node_state`].
-pub(super) fn state_title(run: &VerdictDocument) -> &'static str {
-    if run.evidence.faults.is_some() {
-        "Faults and node state"
-    } else {
-        "Node state"
-    }
-}
-
 /// Draws the run to which the failure was shrunk. `url` leads to its own page.
 fn render_smallest_run(smallest: &SmallestRun, url: Option<&str>) -> Markup {
-    let run = &smallest.run;
+    let account = Account::of_smallest(&smallest.original);
+    let run = smallest.original.reported();
     html! {
         section #smallest.text {
             h2 { "Smallest run" }
-            p.prose { (render_code_spans(&escape_control(&run.headline()))) " " (smallest.origin) }
-            (render_whole_run(&run.evidence.sequence))
+            (render_account(&account.with_summaries().blocks(Detail::Short)))
             (command_block(&run.replay))
             @if let Some(url) = url { p { a href=(url) { "Open the smallest run" } } }
             h2 { "Original run" }
@@ -128,7 +120,7 @@ fn render_smallest_run(smallest: &SmallestRun, url: Option<&str>) -> Markup {
 pub(super) fn uncaught_notice(error: &UncaughtError) -> Markup {
     html! {
         p.notice { "Warning: " (escape_control(&error.to_string())) }
-        (log_block("Stack trace", &trace_excerpt(error)))
+        (render_account(stack_trace(error).as_slice()))
     }
 }
 
@@ -192,7 +184,9 @@ fn render_checks(run: &VerdictDocument) -> Markup {
         section #checks {
             h2 { "Checks" }
             (table("Checks", &["check", "result", "summary"], Controls::None, &rows))
-            @for warning in &run.warnings { p { "Note: " (escape_and_truncate_end(warning, 400)) } }
+            @for warning in run.warnings.iter().filter(|_| run.failed_checks().is_empty()) {
+                p { "Note: " (escape_and_truncate_end(warning, 400)) }
+            }
             p.soft { (facts.join(" · ")) }
         }
     }
@@ -221,16 +215,4 @@ fn check_row(check: &CheckResult) -> Vec<Cell> {
         Cell::new(badge(check.verdict())),
         Cell::wide(details),
     ]
-}
-
-/// Returns the stacks and the traffic of a crashed or stuck node, as plain text.
-pub(super) fn node_state(run: &VerdictDocument) -> String {
-    render_node_state(
-        &run.evidence,
-        usize::MAX,
-        Style {
-            colour: false,
-            width: 100,
-        },
-    )
 }

@@ -1,46 +1,16 @@
-//! A sequence diagram of a small run, or of the messages around an anomaly. Unlike the viewer, it
-//! needs no script and stays small, so a page can have many, and they survive a preview in a mail
-//! client.
+//! The sequence diagram of a failure. Unlike the viewer, it needs no script and stays small, so a
+//! page can have many, and they survive a preview in a mail client.
 
 use std::collections::BTreeSet;
 
-use checker::formatting::{format_seconds, shorten_values};
-use checker::report::{Anomaly, AnomalyKind};
+use checker::formatting::format_seconds;
 use maud::{Markup, html};
 
 use crate::document::SequenceRow;
-use crate::message_body::format_body;
-use crate::quote::{escape_and_truncate_middle, escape_control};
-use crate::run_dir::JournalEvent;
-use crate::trace::{ExcerptRow, Trace};
+use crate::quote::escape_control;
 
-const MAX_MESSAGE_CHARS: usize = 300;
-const MAX_FATES: usize = 3;
-/// The delay from which the arrival of a message is worth mentioning.
-const LATE_NS: u64 = 50_000_000;
-
-/// Renders all rows of a small run.
-pub(super) fn render_whole_run(rows: &[SequenceRow]) -> Markup {
-    render_diagram("Time runs downward. Repeated messages share a row.", rows)
-}
-
-/// Renders the messages around an anomaly, or nothing if the trace has none.
-pub(super) fn render_excerpt(trace: &Trace, anomaly: &Anomaly) -> Markup {
-    // No single message shows that a run as a whole exceeds a limit.
-    if matches!(
-        anomaly.kind,
-        AnomalyKind::TooManyMessages | AnomalyKind::TooSlow
-    ) {
-        return html! {};
-    }
-
-    let excerpt = trace.excerpt(anomaly);
-    let rows = Vec::from_iter(excerpt.iter().map(|row| to_row(trace, row)));
-    let caption = "Selected messages around the failure. Others between them are omitted.";
-    render_diagram(caption, &rows)
-}
-
-fn render_diagram(caption: &str, rows: &[SequenceRow]) -> Markup {
+/// Renders `rows`, or nothing if none is a message.
+pub(super) fn render_sequence(rows: &[SequenceRow]) -> Markup {
     let mut parties = BTreeSet::new();
     for row in rows.iter().filter(|row| !row.dests.is_empty()) {
         parties.insert(&row.src);
@@ -53,7 +23,10 @@ fn render_diagram(caption: &str, rows: &[SequenceRow]) -> Markup {
 
     html! {
         figure.sequence style={ "--lanes:" (lanes.len()) } {
-            figcaption { (caption) }
+            figcaption.soft {
+                "Time runs downward. Repeated messages share a row."
+                @if rows.iter().any(|row| row.is_witness) { " The red rows are the evidence." }
+            }
             div.parties aria-hidden="true" {
                 @for name in &lanes { b { (escape_control(name)) } }
             }
@@ -94,48 +67,4 @@ fn message_row(row: &SequenceRow, lanes: &[&String]) -> Markup {
             }
         }
     }
-}
-
-fn to_row(trace: &Trace, row: &ExcerptRow<'_>) -> SequenceRow {
-    let time = row.event.time_ns;
-    if row.event.event != JournalEvent::Send {
-        return SequenceRow {
-            time,
-            text: row.event.description.clone(),
-            ..SequenceRow::default()
-        };
-    }
-
-    let message = &trace.messages[row.event.subject];
-    let body = shorten_values(&format_body(&message.body));
-    let mut fates = row.fates.iter();
-    SequenceRow {
-        time,
-        op: String::new(),
-        src: trace.names[message.src].clone(),
-        dests: vec![trace.names[message.dest].clone()],
-        text: escape_and_truncate_middle(&body, MAX_MESSAGE_CHARS),
-        outcome: describe_fates(row),
-        is_lost: fates.all(|fate| fate.event == JournalEvent::Drop),
-        is_witness: row.is_evidence,
-    }
-}
-
-/// Describes a drop, a delay or a duplication. Returns an empty string for a normal delivery.
-fn describe_fates(row: &ExcerptRow<'_>) -> String {
-    let mut phrases = Vec::new();
-    for fate in row.fates.iter().take(MAX_FATES) {
-        let is_late = fate.time_ns.saturating_sub(row.event.time_ns) >= LATE_NS;
-        let time = format_seconds(fate.time_ns);
-        // A connection can work for a while before it is reset.
-        if fate.event == JournalEvent::Drop && is_late {
-            phrases.push(format!("dropped at {time}: {}", fate.description));
-        } else if fate.event == JournalEvent::Drop {
-            phrases.push(format!("dropped: {}", fate.description));
-        } else if is_late || row.fates.len() > 1 {
-            phrases.push(format!("arrived at {time}"));
-        }
-    }
-    phrases.dedup();
-    phrases.join(", ")
 }

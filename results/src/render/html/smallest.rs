@@ -4,14 +4,14 @@ use std::path::{Path, PathBuf};
 
 use crate::document::{GradeDocument, VerdictDocument};
 use crate::render::blocks::grade::group_by_cause;
-use crate::run_dir::{PLAN_FILE, SHRUNK_SUFFIX, read_verdict, resolve_subdir};
+use crate::run_dir::{PLAN_FILE, SHRUNK_DIR, SHRUNK_SUFFIX, read_verdict, resolve_subdir};
 
 /// The smallest run that fails like the run of a page.
 #[derive(Debug, Clone)]
 pub struct SmallestRun {
-    /// Its verdict.
-    pub(super) run: VerdictDocument,
-    /// A sentence about how it was found.
+    /// The verdict that has it as its reported run.
+    pub(super) original: VerdictDocument,
+    /// The text of a link to it, if it is not this run's own.
     pub(super) origin: String,
     /// The directory of a page that has more about it, relative to the directory of this run.
     pub(super) page_dir: Option<PathBuf>,
@@ -31,12 +31,11 @@ impl SmallestRun {
     }
 
     fn from_reduction(run: &VerdictDocument) -> Option<Self> {
-        let reduction = run.reduction.as_ref()?;
-        let smallest = run.reported();
-        (!smallest.evidence.sequence.is_empty()).then(|| Self {
-            run: smallest.clone(),
-            origin: reduction.describe(),
-            page_dir: None,
+        let is_shrunk = run.reduction.as_ref()?.smallest.is_some();
+        is_shrunk.then(|| Self {
+            original: run.clone(),
+            origin: String::new(),
+            page_dir: Some(SHRUNK_DIR.into()),
             is_own: true,
         })
     }
@@ -50,7 +49,7 @@ impl SmallestRun {
         // The directory of the run may have been used again since.
         let written_at = |dir: &Path| dir.join(PLAN_FILE).metadata().ok()?.modified().ok();
         (written_at(dir)? <= written_at(&sibling)?).then(|| Self {
-            run: smallest,
+            original: smallest,
             origin: String::new(),
             page_dir: Some(Path::new("..").join(name)),
             is_own: true,

@@ -18,9 +18,25 @@ const SCRIPT: &str = concat!(
     include_str!("script/panel.js"),
     include_str!("script/main.js"),
 );
-const KEYBOARD_HELP: &str = "Keyboard: arrow keys to move, Enter to expand, \
-    n for the next anomaly, a for all messages, o for operations, / to search. \
-    To zoom the timeline, drag across it or press + and −.";
+
+/// Describes the keys for the views that `trace` has.
+fn keyboard_help(trace: &Trace) -> String {
+    let has_messages = !trace.events.is_empty();
+    let keys = [
+        (true, "arrow keys to move"),
+        (has_messages, "Enter to expand"),
+        (trace.anomalies.len() > 1, "n for the next anomaly"),
+        (has_messages, "a for all messages"),
+        (has_messages && !trace.ops.is_empty(), "o for operations"),
+        (has_messages, "/ to search"),
+    ];
+    let keys = Vec::from_iter(keys.iter().filter_map(|(has, key)| has.then_some(*key)));
+    let mut text = format!("Keyboard: {}.", keys.join(", "));
+    if has_messages {
+        text += " To zoom the timeline, drag across it or press + and −.";
+    }
+    text
+}
 
 /// Renders the viewer, with its styles, script and encoded trace inlined.
 pub(super) fn render_viewer(trace: &Trace) -> Markup {
@@ -62,7 +78,7 @@ pub(super) fn render_viewer(trace: &Trace) -> Markup {
                             @let omitted = pluralize(trace.omitted_messages, "message");
                             p { "This report omits " (omitted) " to limit its size." }
                         }
-                        p { (KEYBOARD_HELP) }
+                        p { (keyboard_help(trace)) }
                     }
                 }
             }

@@ -1,17 +1,13 @@
 //! The terminal report of a suite: the causes of lost points, then a row per item and the total.
 
-use std::path::Path;
-
 use checker::Verdict;
 
-use super::blocks::render_blocks;
+use super::blocks::render_account;
 use super::grid::Grid;
-use super::nodes::{last_lines, render_uncaught, render_uncaught_warning};
 use super::run::{
-    failure_report, render_cause, render_footer, render_full_footer, render_sandbox,
+    failure_report, render_footer, render_full_footer, render_sandbox, render_uncaught_warning,
     sandbox_warning,
 };
-use super::stuck::{SHORT, render_node_state};
 use super::style::{Style, Tone};
 use super::text::{
     display_width, footer_line, format_paragraph, indent_lines, join_sections, verdict_paragraph,
@@ -19,8 +15,10 @@ use super::text::{
 };
 use crate::document::{GradeDocument, ItemResult, VerdictDocument};
 use crate::quote::escape_control;
+use crate::render::blocks::account::output::last_lines;
+use crate::render::blocks::account::{Detail, item, state};
 use crate::render::blocks::grade::{
-    ItemGroup, blocks, broken_rule, cause_title, describe_score, group_by_cause,
+    ItemGroup, Reader, blocks, broken_rule, cause_title, describe_score, group_by_cause,
 };
 
 /// The maximum number of causes shown with evidence. Further causes get only a one-sentence note.
@@ -47,13 +45,12 @@ pub fn grade_report(grade: &GradeDocument, style: Style) -> String {
         if causes.iter().any(|cause| cause[0].failed_run().is_none()) {
             text = render_replay_command(grade, style);
         }
-        text += &style.paint(
-            Tone::Faint,
-            "Use --verbose for every failed item and more ways to debug.",
-        );
-        if !grade.rules.is_empty() {
-            text += &style.paint(Tone::Faint, "\nThe HTML report has all rules of the suite.");
-        }
+        let hint = if grade.rules.is_empty() {
+            "Use --verbose for every item and more ways to debug."
+        } else {
+            "Use --verbose for every item. The HTML report has all rules."
+        };
+        text += &style.paint(Tone::Faint, hint);
         parts.push(text + "\n");
     }
 
@@ -62,7 +59,10 @@ pub fn grade_report(grade: &GradeDocument, style: Style) -> String {
         parts.push(render_passed_notes(grade, style));
     }
     parts.push(render_programs(grade, style));
-    parts.push(render_score_table(grade, &causes, style));
+    parts.push(render_account(
+        &blocks(grade, &causes, Reader::Command),
+        style,
+    ));
     join_sections(parts)
 }
 
@@ -81,7 +81,7 @@ pub fn full_grade_report(grade: &GradeDocument, style: Style) -> String {
     parts.push(render_replay_command(grade, style));
     parts.push(render_warnings(grade, style));
     parts.push(render_programs(grade, style));
-    parts.push(render_score_table(grade, &[], style));
+    parts.push(render_account(&blocks(grade, &[], Reader::Verbose), style));
     join_sections(parts)
 }
 
@@ -106,7 +106,7 @@ fn render_start_failure(grade: &GradeDocument, start: &VerdictDocument, style: S
     join_sections(vec![
         render_header(grade, style),
         format_paragraph(reason, 0, style.columns()) + &indent_lines(&stderr, 2),
-        render_node_state(&start.evidence, SHORT, style),
+        render_account(&state::blocks(start, Detail::Short), style),
         format!("No items were run because of this error.\n{run_line}"),
     ])
 }
@@ -137,75 +137,9 @@ fn render_cause_section(index: usize, cause: &ItemGroup<'_>, style: Style) -> St
         .map(|run| render_footer(run.reported(), style));
     join_sections(vec![
         head,
-        item_details(item, style),
+        render_account(&item::blocks(item, item.failed_run()), style),
         footer.unwrap_or_default(),
     ])
-}
-
-/// Renders the evidence for an item: the diff of its transcript, or the cause of failure of its
-/// first failed run.
-pub(in crate::render) fn item_details(item: &ItemResult, style: Style) -> String {
-    let cause = item.failed_run().map(|run| render_cause(run, style));
-    let unreceived = item
-        .failed_run()
-        .and_then(|run| run.stats.links.as_ref()?.describe_unreceived())
-        .map(|line| format_paragraph(&line, 0, style.columns()));
-    join_sections(vec![
-        render_uncaught(item.uncaught.as_ref(), style),
-        render_transcript_diff(item, style),
-        cause.unwrap_or_default(),
-        unreceived.unwrap_or_default(),
-    ])
-}
-
-/// Renders the expected and actual output of a transcript, followed by the end of stderr.
-fn render_transcript_diff(item: &ItemResult, style: Style) -> String {
-    // The lines are already formatted, so only escape control characters.
-    let diff: Vec<String> = item
-        .details
-        .iter()
-        .map(|line| escape_control(line).into_owned())
-        .collect();
-    join_sections(vec![
-        indent_lines(&diff, 0),
-        render_item_stderr(item, style),
-    ])
-}
-
-/// Renders the `stderr_tail` of an item, or an empty string if it has none.
-fn render_item_stderr(item: &ItemResult, style: Style) -> String {
-    const MAX_STDERR_LINES: usize = 10;
-
-    let mut stderr = item.stderr_tail.as_slice();
-    if stderr.is_empty() {
-        return String::new();
-    }
-    // A compiler reports the most useful error first.
-    if is_build_output(item) && stderr.len() > MAX_STDERR_LINES {
-        stderr = &stderr[..MAX_STDERR_LINES];
-    }
-
-    let mut text = format!("{}:\n", stderr_title(item));
-    for line in last_lines(stderr, MAX_STDERR_LINES) {
-        text += &format_paragraph(&line, 2, style.columns());
-    }
-    text
-}
-
-/// Returns whether the item's `stderr_tail` is from a build. Failed transcripts have a `kind`.
-fn is_build_output(item: &ItemResult) -> bool {
-    item.leaves()
-        .iter()
-        .all(|leaf| leaf.kind.is_empty() && leaf.mismatches.is_empty())
-}
-
-/// Returns the heading for the `stderr_tail` of an item.
-pub(in crate::render) fn stderr_title(item: &ItemResult) -> &'static str {
-    if is_build_output(item) {
-        "Build output"
-    } else {
-        "Last lines of stderr"
-    }
 }
 
 fn render_warnings(grade: &GradeDocument, style: Style) -> String {
@@ -280,16 +214,11 @@ fn render_programs(grade: &GradeDocument, style: Style) -> String {
     grid.render(style, 0)
 }
 
-fn render_score_table(grade: &GradeDocument, causes: &[ItemGroup<'_>], style: Style) -> String {
-    render_blocks(&blocks(grade, causes), Path::new(""), style)
-}
-
 fn render_failed_item(item: &ItemResult, style: Style) -> String {
     let run = item.failed_run();
     let mut parts = vec![
         render_item_header(item, run, style),
-        render_uncaught(item.uncaught.as_ref(), style),
-        render_transcript_diff(item, style),
+        render_account(&item::own_blocks(item), style),
     ];
     if let Some(run) = run {
         parts.push(failure_report(run, style));

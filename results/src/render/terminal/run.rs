@@ -3,17 +3,17 @@
 use checker::Verdict;
 use checker::report::{AnomalyKind, CheckResult};
 
-use super::anomaly::{render_evidence, render_first_anomaly};
+use super::blocks::render_account;
 use super::grid::{Cell, Grid};
-use super::nodes::{
-    render_relevant_stderr, render_stderr_tails, render_uncaught, render_uncaught_warning,
-};
 use super::stats::{render_stable_latency, render_stats, stats_line};
-use super::stuck::{SHORT, render_node_state};
 use super::style::{Style, Tone};
 use super::text::{footer_line, format_paragraph, join_sections, verdict_paragraph};
-use crate::document::{DeterminismLevel, Reduction, SandboxInfo, SandboxLevel, VerdictDocument};
+use crate::document::{
+    DeterminismLevel, SandboxInfo, SandboxLevel, UncaughtError, VerdictDocument,
+};
 use crate::quote::shell_quote;
+use crate::render::blocks::account::output::stack_trace;
+use crate::render::blocks::account::{Account, Detail, notes};
 
 /// Renders the report for a single run.
 ///
@@ -37,7 +37,7 @@ fn passing_run_report(run: &VerdictDocument, style: Style) -> String {
 
     join_sections(vec![
         render_headline(run, style),
-        checks_table(run.checks.iter(), None, style),
+        checks_table(run, run.checks.iter(), None, style),
         details,
         render_footer(run, style),
     ])
@@ -72,8 +72,8 @@ fn failing_run_report(original: &VerdictDocument, primary: &CheckResult, style: 
 
     join_sections(vec![
         render_headline(run, style),
-        render_cause(original, style),
-        checks_table(checks.into_iter(), Some(primary), style),
+        render_account(&Account::of_smallest(original).blocks(Detail::Short), style),
+        checks_table(run, checks.into_iter(), Some(primary), style),
         stats + &render_footer(run, style),
     ])
 }
@@ -83,55 +83,34 @@ fn failing_run_report(original: &VerdictDocument, primary: &CheckResult, style: 
 #[must_use]
 pub fn full_run_report(run: &VerdictDocument, style: Style) -> String {
     let primary = VerdictDocument::primary_failure(&run.checks);
-    let details = render_stats(&run.workload, &run.stats, style)
+    let mut details = render_stats(&run.workload, &run.stats, style)
         + &render_stable_latency(&run.checks, style)
-        + &render_time_mode(run, style)
-        + &render_notes(run, style)
-        + &render_sandbox(&run.confinement, style);
-
-    let mut parts = vec![render_headline(run, style)];
-    for check in run.failed_checks() {
-        parts.push(render_evidence(check, &run.evidence, style));
+        + &render_time_mode(run, style);
+    if primary.is_none() {
+        details += &render_notes(run, style);
     }
-    parts.extend([
-        render_node_state(&run.evidence, usize::MAX, style),
-        render_stderr_tails(run, style),
-        checks_table(run.checks.iter(), primary, style),
-        details,
+
+    join_sections(vec![
+        render_headline(run, style),
+        render_account(&Account::of_run(run).blocks(Detail::Full), style),
+        checks_table(run, run.checks.iter(), primary, style),
+        details + &render_sandbox(&run.confinement, style),
         render_full_footer(run, style),
-    ]);
-    join_sections(parts)
+    ])
 }
 
-/// Renders the first anomaly of the smallest run that fails like `original`, with its messages and
-/// the relevant stderr. Returns an empty string if the run passed.
-pub(super) fn render_cause(original: &VerdictDocument, style: Style) -> String {
-    let run = original.reported();
-    let reduction = original.reduction.as_deref().map(Reduction::describe);
-    match VerdictDocument::primary_failure(&run.checks) {
-        Some(check) => join_sections(vec![
-            render_first_anomaly(check, &run.evidence, &reduction.unwrap_or_default(), style),
-            render_node_state(&run.evidence, SHORT, style),
-            render_relevant_stderr(run, style),
-            render_notes(run, style),
-        ]),
-        None => String::new(),
-    }
-}
-
-/// Renders only the failed checks of a run, with their evidence and the nodes' stderr.
+/// Renders only the failed checks of a run, with its full account.
 pub(in crate::render) fn failure_report(run: &VerdictDocument, style: Style) -> String {
-    let failed = run.failed_checks();
-    let mut parts = vec![checks_table(failed.iter().copied(), None, style)];
-    for check in failed {
-        parts.push(render_evidence(check, &run.evidence, style));
-    }
-    parts.extend([
-        render_node_state(&run.evidence, SHORT, style),
-        render_stderr_tails(run, style),
-        render_notes(run, style),
-    ]);
-    join_sections(parts)
+    join_sections(vec![
+        checks_table(run, run.failed_checks().into_iter(), None, style),
+        render_account(&Account::of_run(run).blocks(Detail::Full), style),
+    ])
+}
+
+/// Renders an uncaught error that has caused no failure.
+pub(super) fn render_uncaught_warning(error: &UncaughtError, style: Style) -> String {
+    format_paragraph(&format!("Warning: {error}"), 0, style.columns())
+        + &render_account(stack_trace(error).as_slice(), style)
 }
 
 fn render_headline(run: &VerdictDocument, style: Style) -> String {
@@ -148,14 +127,15 @@ fn render_headline(run: &VerdictDocument, style: Style) -> String {
 
     let uncaught = match run.evidence.uncaught.as_ref() {
         Some(error) if run.verdict == Verdict::Valid => render_uncaught_warning(error, style),
-        error => render_uncaught(error, style),
+        error => render_account(error.and_then(stack_trace).as_slice(), style),
     };
     join_sections(vec![text, uncaught])
 }
 
 /// Renders one row per check. The row of the `explained` check says "see above" instead of
-/// repeating its summary.
+/// repeating its summary, and that of a consequence names its cause.
 fn checks_table<'a>(
+    run: &VerdictDocument,
     checks: impl Iterator<Item = &'a CheckResult>,
     explained: Option<&CheckResult>,
     style: Style,
@@ -164,9 +144,11 @@ fn checks_table<'a>(
     for check in checks {
         let is_explained = explained.is_some_and(|explained| explained.name == check.name);
         let details = if is_explained {
-            "see above"
+            "see above".to_owned()
+        } else if let Some(cause) = run.cause_of(check) {
+            format!("follows from the failure of `{}`", cause.name)
         } else {
-            &check.details()
+            check.details()
         };
         grid.push(vec![
             check.name.as_str().into(),
@@ -195,18 +177,8 @@ fn render_time_mode(run: &VerdictDocument, style: Style) -> String {
     format_paragraph(&text, 0, style.columns())
 }
 
-/// Lists the differences from real Linux that the programs met. One of them may explain a failure.
 fn render_notes(run: &VerdictDocument, style: Style) -> String {
-    const MAX_NOTES: usize = 5;
-
-    let mut text = String::new();
-    for warning in run.warnings.iter().take(MAX_NOTES) {
-        text += &format_paragraph(&format!("Note: {warning}"), 0, style.columns());
-    }
-    if run.warnings.len() > MAX_NOTES {
-        text += &format_paragraph("Note: verdict.json has more warnings", 0, style.columns());
-    }
-    text
+    render_account(notes(run).as_slice(), style)
 }
 
 /// Returns a warning if the run passed without a full sandbox, because the program could have

@@ -1,4 +1,4 @@
-//! Renders a small run, with one row for each message or fault.
+//! Renders the sequence of a failure, with one row for each message or fault.
 
 use checker::formatting::format_seconds;
 
@@ -17,7 +17,7 @@ const WITNESS_MARK: char = '>';
 
 /// Renders `rows`. A `Grid` would give the messages and the outcomes a column each, and wrap far
 /// more of them.
-pub(super) fn render_sequence(rows: &[SequenceRow], style: Style) -> String {
+pub(in crate::render) fn render_sequence(rows: &[SequenceRow], style: Style) -> String {
     let labels: Vec<[String; 2]> = rows.iter().map(to_labels).collect();
     let [time_width, route_width] = [0, 1].map(|column| {
         let texts = labels.iter().map(|label| display_width(&label[column]));

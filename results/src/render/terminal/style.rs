@@ -25,6 +25,12 @@ impl Default for Style {
 }
 
 impl Style {
+    /// The style of the text in a file, such as a JUnit report.
+    pub(in crate::render) const FILE: Self = Self {
+        colour: false,
+        width: 100,
+    };
+
     /// Returns the layout width, clamped to between 60 and 120 columns. A narrower terminal wraps
     /// the lines itself, and wider lines would be hard to read.
     pub(super) fn columns(self) -> usize {

@@ -9,15 +9,11 @@ use super::steps::{Step, join};
 use crate::document::SequenceRow;
 
 /// The number of lines that fit on a screen together with the rest of a report.
-const SCREEN_LINES: usize = 22;
+pub(super) const SCREEN_LINES: usize = 22;
 /// The number of lines that are preferable to hiding messages without gaining a single screen.
 const MAX_COMPLETE_LINES: usize = 3 * SCREEN_LINES;
 /// The room for a message and its outcome in a line of 80 columns.
 const LINE_CHARS: usize = 55;
-/// Maximum number of rows. Beyond it, rows are omitted from the middle.
-const MAX_ROWS: usize = 48;
-/// The number of rows beyond which those that would be left say too little about the run.
-const MAX_UNABRIDGED_ROWS: usize = 4 * MAX_ROWS;
 
 /// The steps that count as repetitions. They always have the same type and fate.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, VariantArray)]
@@ -35,47 +31,40 @@ enum Folding {
     ByType,
 }
 
-/// Returns the rows for `steps`, or none if they are too many.
-pub(super) fn fold(steps: &[Step]) -> Vec<SequenceRow> {
-    let complete = fold_least(steps, Folding::AcrossLinks);
-    let abridged = fold_least(steps, Folding::ByType);
-    let is_worthwhile =
-        count_lines(&abridged) <= SCREEN_LINES || count_lines(&complete) > MAX_COMPLETE_LINES;
-    let mut rows = if is_worthwhile { abridged } else { complete };
-    if rows.len() > MAX_UNABRIDGED_ROWS {
-        return Vec::new();
+/// Returns `steps` with fewer repetitions.
+pub(super) fn fold(steps: &[Step]) -> Vec<Step> {
+    let mut choices = Vec::new();
+    for folding in Folding::VARIANTS {
+        let folded = folding.apply(steps);
+        if count_lines(&folded) <= SCREEN_LINES {
+            return folded;
+        }
+        choices.push((*folding, folded));
     }
 
-    if rows.len() > MAX_ROWS {
-        let start = MAX_ROWS / 3;
-        let count = rows.len() - MAX_ROWS + 1;
-        let gap = SequenceRow {
-            time: rows[start].time,
-            text: format!("({count} rows are omitted)"),
-            ..SequenceRow::default()
-        };
-        rows.splice(start..start + count, [gap]);
+    // No folding gains a single screen.
+    let is_complete = |(folding, _): &(Folding, Vec<Step>)| *folding <= Folding::AcrossLinks;
+    let is_readable = |choice: &(Folding, Vec<Step>)| {
+        is_complete(choice) && count_lines(&choice.1) <= MAX_COMPLETE_LINES
+    };
+    if choices.iter().any(is_readable) {
+        choices.retain(is_complete);
     }
-    rows
+    let shortest = choices
+        .into_iter()
+        .map(|(_, folded)| folded)
+        .min_by_key(|folded| count_lines(folded));
+    shortest.unwrap_or_default()
 }
 
-/// Returns the rows of the first folding up to `strongest` that fits on a screen, or the fewest.
-fn fold_least(steps: &[Step], strongest: Folding) -> Vec<SequenceRow> {
-    let foldings = Folding::VARIANTS
-        .iter()
-        .filter(|folding| **folding <= strongest);
-    let choices = foldings.map(|folding| folding.apply(steps));
-    let rows = choices.min_by_key(|rows| count_lines(rows).max(SCREEN_LINES));
-    rows.unwrap_or_default()
-}
-
-fn count_lines(rows: &[SequenceRow]) -> usize {
-    let length = |row: &SequenceRow| row.text.len() + row.outcome.len();
-    rows.iter().map(|row| 1 + length(row) / LINE_CHARS).sum()
+/// Estimates the lines that `steps` take in a terminal.
+pub(super) fn count_lines(steps: &[Step]) -> usize {
+    let length = |step: &Step| step.row.text.len() + step.row.outcome.len();
+    steps.iter().map(|step| 1 + length(step) / LINE_CHARS).sum()
 }
 
 impl Folding {
-    fn apply(self, steps: &[Step]) -> Vec<SequenceRow> {
+    fn apply(self, steps: &[Step]) -> Vec<Step> {
         let mut kept = BTreeMap::new();
         for group in self.group(steps) {
             let first = group[0];
@@ -139,20 +128,21 @@ fn has_same_content(step: &Step, other: &Step) -> bool {
 }
 
 /// Makes one row of a message that a node has sent to several others.
-fn merge_recipients(steps: impl Iterator<Item = Step>) -> Vec<SequenceRow> {
-    let mut rows: Vec<SequenceRow> = Vec::new();
-    for Step { row, kind, .. } in steps {
+fn merge_recipients(steps: impl Iterator<Item = Step>) -> Vec<Step> {
+    let mut merged: Vec<Step> = Vec::new();
+    for step in steps {
+        let row = &step.row;
         let is_copy = |previous: &SequenceRow| {
-            kind.is_some()
+            step.kind.is_some()
                 && format_seconds(previous.time) == format_seconds(row.time)
                 && (&previous.src, &previous.text) == (&row.src, &row.text)
                 && previous.outcome == row.outcome
                 && !previous.dests.contains(&row.dests[0])
         };
-        match rows.last_mut() {
-            Some(previous) if is_copy(previous) => previous.dests.extend(row.dests),
-            _ => rows.push(row),
+        match merged.last_mut() {
+            Some(previous) if is_copy(&previous.row) => previous.row.dests.extend(step.row.dests),
+            _ => merged.push(step),
         }
     }
-    rows
+    merged
 }

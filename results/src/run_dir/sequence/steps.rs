@@ -2,13 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use checker::EventKind;
 use checker::formatting::format_seconds;
 use checker::history::Invocation;
 use checker::report::Anomaly;
 use workloads::Event;
-use workloads::event::{DropReason, MessageNote, NodeEvent, NodeEventKind};
+use workloads::event::MessageNote;
 
-use super::body::shorten;
+use super::Focus;
+use super::body::{MAX_CHARS, MAX_WITNESS_CHARS, shorten};
+use super::describe::{changes_data, describe_change, describe_fate, describe_op, op_label};
 use super::exchanges::{Exchanges, Message, Moment};
 use crate::document::SequenceRow;
 
@@ -28,12 +31,20 @@ pub(super) struct Step {
     pub(super) response: String,
     /// The node whose state the step may change from outside, by an operation or a restart.
     pub(super) changed_node: Option<String>,
+    /// Whether the step is the arrival of a message that something has overtaken.
+    pub(super) is_arrival: bool,
+    /// Whether it belongs to an operation of the final phase.
+    pub(super) is_final: bool,
+    /// The ID of the fault that begins or ends.
+    pub(super) fault: Option<usize>,
+    /// Whether a fault has changed the files of a node.
+    pub(super) changes_data: bool,
 }
 
-/// Returns the steps of a run in order, up to the point at which `anomaly` is certain.
-pub(super) fn collect(events: &[Event], exchanges: &Exchanges<'_>, anomaly: &Anomaly) -> Vec<Step> {
-    let end = find_end(events, anomaly);
-    let describer = Describer::new(events, end, exchanges, anomaly);
+/// Returns the steps of a run in order, up to the point at which its anomaly is certain.
+pub(super) fn collect(events: &[Event], exchanges: &Exchanges<'_>, focus: &Focus) -> Vec<Step> {
+    let end = find_end(events, &focus.anomaly);
+    let describer = Describer::new(events, end, exchanges, focus);
     let mut steps = Vec::new();
     for message in exchanges.messages.values() {
         if describer.is_shown(message) {
@@ -56,6 +67,7 @@ pub(super) fn collect(events: &[Event], exchanges: &Exchanges<'_>, anomaly: &Ano
 /// messages may be only the first of many, so the run is shown to its end.
 fn find_end(events: &[Event], anomaly: &Anomaly) -> usize {
     let is_named = |event: &Event| match event {
+        Event::Invoke(op) => anomaly.ops.contains(&op.index),
         Event::Complete(op) => anomaly.ops.contains(&op.invocation.index),
         Event::Message(message) => anomaly.messages.contains(&message.id),
         _ => false,
@@ -68,10 +80,11 @@ fn find_end(events: &[Event], anomaly: &Anomaly) -> usize {
 struct Describer<'a> {
     exchanges: &'a Exchanges<'a>,
     anomaly: &'a Anomaly,
+    is_about_element: bool,
     /// The indices of the operations that are shown.
     shown_ops: BTreeSet<u64>,
-    /// The positions at which those operations start.
-    op_positions: BTreeSet<usize>,
+    /// The node of each of those operations, by the position at which it starts.
+    op_nodes: BTreeMap<usize, &'a str>,
     /// The ID of each delivered message, by its recipient and the position of the delivery.
     deliveries: BTreeMap<(&'a str, usize), u64>,
     end_ns: u64,
@@ -82,9 +95,10 @@ impl<'a> Describer<'a> {
         events: &'a [Event],
         end: usize,
         exchanges: &'a Exchanges<'a>,
-        anomaly: &'a Anomaly,
+        focus: &'a Focus,
     ) -> Self {
-        let shown = select_ops(&events[..end], exchanges, anomaly);
+        let anomaly = &focus.anomaly;
+        let shown = select_ops(&events[..events.len().min(end + 1)], exchanges, anomaly);
         let mut deliveries = BTreeMap::new();
         for (&id, message) in &exchanges.messages {
             for Moment { position, event } in &message.deliveries {
@@ -92,10 +106,21 @@ impl<'a> Describer<'a> {
             }
         }
 
+        let mut op_nodes = BTreeMap::new();
+        for &position in shown.values() {
+            if let Event::Invoke(op) = &events[position] {
+                op_nodes.insert(position, op.node.as_str());
+            }
+        }
+
         Self {
             exchanges,
             anomaly,
-            op_positions: shown.values().copied().collect(),
+            is_about_element: focus
+                .subject
+                .as_ref()
+                .is_some_and(|subject| !subject.is_key),
+            op_nodes,
             shown_ops: shown.into_keys().collect(),
             deliveries,
             end_ns: events.last().map_or(0, Event::time_ns),
@@ -122,8 +147,19 @@ impl<'a> Describer<'a> {
         let send = message.send.event;
         let is_connection = message.body.is_traffic && message.body.kind == "connection";
         let is_setup = !send.is_internal && message.response.is_some();
-        let is_in_flight = message.deliveries.is_empty() && self.end_ns - send.time_ns < LATE_NS;
-        !is_connection && !is_setup && !is_in_flight
+        !is_connection && !is_setup && !self.is_in_flight(message)
+    }
+
+    /// Returns whether the run has ended too soon for `message` to arrive.
+    fn is_in_flight(&self, message: &Message<'_>) -> bool {
+        message.deliveries.is_empty() && self.end_ns - message.send.event.time_ns < LATE_NS
+    }
+
+    fn describe_fate(&self, message: &Message<'_>) -> String {
+        if self.is_in_flight(message) && message.drop.is_none() {
+            return String::new();
+        }
+        describe_fate(message)
     }
 
     fn is_witness(&self, message: &Message<'_>) -> bool {
@@ -132,6 +168,16 @@ impl<'a> Describer<'a> {
         is_named(message.send.event.id)
             || message.response.is_some_and(is_named)
             || op.is_some_and(|op| self.anomaly.ops.contains(&op.index))
+    }
+
+    /// Returns the room for a message. Any part of a witness may be the mistake, unless that is
+    /// one element of a set.
+    fn max_chars(&self, message: &Message<'_>) -> usize {
+        if self.is_witness(message) && !self.is_about_element {
+            MAX_WITNESS_CHARS
+        } else {
+            MAX_CHARS
+        }
     }
 
     /// Returns whether a node sent `message` right after it had received a witness.
@@ -165,25 +211,32 @@ impl<'a> Describer<'a> {
     }
 
     /// Returns whether the row of `message` would misplace this delivery: another message on its
-    /// link has overtaken it, or an operation has started during its delay.
+    /// link has overtaken it, or an operation on its recipient, or on any node during a long delay.
     fn is_out_of_order(&self, message: &Message<'_>, delivery: Moment<'_>) -> bool {
         let send = message.send;
         if delivery.position <= send.position {
             return false;
         }
-        let mut started_ops = self.op_positions.range(send.position..delivery.position);
-        if is_late(send, delivery) && started_ops.next().is_some() {
+        let dest = &*delivery.event.dest;
+        let mut started_ops = self.op_nodes.range(send.position..delivery.position);
+        let is_racing = |node: &str| node == dest && message.op.is_none();
+        if started_ops.any(|(_, node)| is_late(send, delivery) || is_racing(node)) {
             return true;
         }
 
+        self.overtaker(message, delivery)
+            .is_some_and(|other| other.send.event.src == send.event.src)
+    }
+
+    /// Returns a different message that was sent after `message`, and arrived just before it.
+    fn overtaker(&self, message: &Message<'_>, delivery: Moment<'_>) -> Option<&'a Message<'a>> {
         let dest = &*delivery.event.dest;
-        let between = (dest, send.position)..(dest, delivery.position);
-        let last = self.deliveries.range(between).next_back();
-        let last = self.message(last.map(|(_, id)| *id));
-        last.is_some_and(|other| {
-            other.send.position > send.position
-                && other.send.event.src == send.event.src
-                && other.body.text() != message.body.text()
+        let start = message.send.position.min(delivery.position);
+        let between = (dest, start)..(dest, delivery.position);
+        let (_, id) = self.deliveries.range(between).next_back()?;
+        self.message(Some(*id)).filter(|other| {
+            other.send.position > message.send.position
+                && !other.body.has_same_content(&message.body)
         })
     }
 
@@ -196,8 +249,10 @@ impl<'a> Describer<'a> {
 
         let mut response = String::new();
         if let Some(inline) = self.inline_response(message) {
-            response = inline.body.text_as_response(&message.body);
-            let fate = describe_fate(inline);
+            response = inline
+                .body
+                .text_as_response(&message.body, self.max_chars(inline));
+            let fate = self.describe_fate(inline);
             if !fate.is_empty() {
                 response += &format!(" (response {fate})");
             }
@@ -207,12 +262,17 @@ impl<'a> Describer<'a> {
             response = self.describe_completion(op);
         }
 
-        step.fate = describe_fate(message);
+        step.fate = self.describe_fate(message);
         let mut fate = step.fate.clone();
-        if let [delivery] = message.deliveries[..]
-            && is_late(message.send, delivery)
-        {
-            fate = format!("{fate} until {}", format_seconds(delivery.event.time_ns));
+        if let [delivery] = message.deliveries[..] {
+            let arrival = format_seconds(delivery.event.time_ns);
+            if is_late(message.send, delivery) {
+                fate = format!("{fate} until {arrival}");
+            } else if self.overtaker(message, delivery).is_some()
+                && !self.is_out_of_order(message, delivery)
+            {
+                fate = join(&[&fate, &format!("arrives at {arrival}")]);
+            }
         }
 
         step.row.outcome = join(&[&fate, &response]);
@@ -239,6 +299,9 @@ impl<'a> Describer<'a> {
                     "arrives again"
                 };
                 step.fate = fate.to_owned();
+                step.is_arrival = true;
+                // An old value does harm where a recent one would not.
+                step.kind = step.kind.map(|_| step.row.text.clone());
                 step.row.outcome = fate.to_owned();
                 steps.push(step);
             }
@@ -255,7 +318,8 @@ impl<'a> Describer<'a> {
             op: op.map(op_label).unwrap_or_default(),
             src,
             dests: vec![dest],
-            text: message.body.text(),
+            text: message.body.text(self.max_chars(message)),
+            message: Some(message.send.event.id),
             is_witness: self.is_witness(message),
             ..SequenceRow::default()
         };
@@ -272,6 +336,7 @@ impl<'a> Describer<'a> {
         Step {
             position: moment.position,
             kind: may_fold.then_some(kind),
+            is_final: op.is_some_and(|op| op.is_final),
             row,
             ..Step::default()
         }
@@ -282,10 +347,14 @@ impl<'a> Describer<'a> {
         let mut step = Step::default();
         step.row.time = event.time_ns();
         match event {
-            Event::Fault(_) => step.row.text = shorten(&event.to_string()),
+            Event::Fault(fault) => {
+                step.row.text = shorten(&event.to_string());
+                step.fault = Some(fault.id);
+            }
             Event::Node(node) => {
                 step.row.text = shorten(&format!("{}: {}", node.node, describe_change(node)?));
                 step.changed_node = Some(node.node.to_string());
+                step.changes_data = changes_data(node);
             }
             Event::Invoke(op)
                 if self.shown_ops.contains(&op.index) && self.message(op.message).is_none() =>
@@ -295,8 +364,11 @@ impl<'a> Describer<'a> {
                 step.row.dests = vec![op.node.clone()];
                 step.row.text = shorten(&describe_op(op));
                 step.row.outcome = self.describe_completion(op);
+                let completion = self.exchanges.completions.get(&op.index);
+                step.row.is_lost = completion.is_some_and(|end| end.kind == EventKind::Fail);
                 step.row.is_witness = self.anomaly.ops.contains(&op.index);
                 step.changed_node = Some(op.node.clone());
+                step.is_final = op.is_final;
             }
             _ => return None,
         }
@@ -310,6 +382,8 @@ impl<'a> Describer<'a> {
         match &completion.error {
             Some(error) if completion.message.is_none() => format!("no response ({})", error.name),
             Some(error) => shorten(error.name.as_ref()),
+            // The response was not kept, and its value may not have been read.
+            None if completion.message.is_some() && completion.value.is_null() => "ok".to_owned(),
             None => shorten(&format!("ok {}", completion.value)),
         }
     }
@@ -352,7 +426,7 @@ fn select_ops(
     shown
 }
 
-fn is_late(start: Moment<'_>, end: Moment<'_>) -> bool {
+pub(super) fn is_late(start: Moment<'_>, end: Moment<'_>) -> bool {
     end.event.time_ns.saturating_sub(start.event.time_ns) >= LATE_NS
 }
 
@@ -367,60 +441,6 @@ fn find_break<'a>(message: &Message<'a>) -> Option<Moment<'a>> {
         Some(MessageNote::Closed { bytes, .. }) => bytes != [0, 0],
         _ => false,
     })
-}
-
-/// Describes the start or the end of a process, unless it is the first start.
-fn describe_change(event: &NodeEvent) -> Option<String> {
-    use NodeEventKind::{Exited, Killed, LostChanges, Starting, Stopped};
-    match &event.kind {
-        // The report has its error.
-        Exited(exit) => Some(format!("exited with {}", exit.describe_status())),
-        Starting(2..) | Killed | Stopped(_) | LostChanges { .. } => Some(event.describe()),
-        _ => None,
-    }
-}
-
-/// Describes what happened to a message, unless it simply arrived.
-fn describe_fate(message: &Message<'_>) -> String {
-    let send = message.send;
-    let fate = match (&message.deliveries[..], message.drop) {
-        ([], Some(drop)) => match &drop.event.note {
-            Some(MessageNote::Dropped(DropReason::LinkCut | DropReason::RandomLoss)) | None => {
-                "dropped".to_owned()
-            }
-            Some(
-                MessageNote::Dropped(reason)
-                | MessageNote::Closed {
-                    reason: Some(reason),
-                    ..
-                },
-            ) => reason.to_string(),
-            Some(_) => "closed".to_owned(),
-        },
-        ([], None) => "has not arrived by the end".to_owned(),
-        ([delivery], _) if is_late(send, *delivery) => "delayed".to_owned(),
-        ([_], _) => String::new(),
-        (_, _) => "duplicated".to_owned(),
-    };
-
-    let is_stale = matches!(send.event.note, Some(MessageNote::Stale(_)));
-    let staleness = send.event.describe_note().filter(|_| is_stale);
-    join(&[&shorten(&staleness.unwrap_or_default()), &fate])
-}
-
-fn describe_op(op: &Invocation) -> String {
-    let mut text = op.f.clone();
-    for value in op.key.iter().chain([&op.value]) {
-        if !value.is_null() {
-            text += &format!(" {value}");
-        }
-    }
-    text
-}
-
-fn op_label(op: &Invocation) -> String {
-    let phase = if op.is_final { " (final)" } else { "" };
-    format!("{}{phase}", op.index + 1)
 }
 
 /// Joins the phrases that are not empty with commas.

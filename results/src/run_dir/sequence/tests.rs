@@ -1,4 +1,4 @@
-//! Tests the rows of small runs whose events are written by hand.
+//! Tests the rows of runs whose events are written by hand.
 
 use std::sync::Arc;
 
@@ -96,8 +96,24 @@ impl TestRun {
         let mut anomaly = Anomaly::new(AnomalyKind::LostAdd, "wrong");
         let read = self.call(time_ms, "n1", json!({"type": "read"}), json!({"value": 0}));
         anomaly.ops.push(read);
+        self.condense(&focus_on(anomaly)).rows
+    }
+
+    fn condense(mut self, focus: &Focus) -> Sequence {
         self.events.sort_by_key(Event::time_ns);
-        to_rows(&self.events, &anomaly, false)
+        let window = Window::read(self.events.into_iter().map(Ok), focus).expect("no error");
+        condense(window, focus)
+    }
+}
+
+fn focus_on(anomaly: Anomaly) -> Focus {
+    Focus {
+        anomaly,
+        subject: None,
+        has_earlier: false,
+        start_ns: 0,
+        shows_ids: false,
+        has_fault_table: false,
     }
 }
 
@@ -184,9 +200,8 @@ fn drop_that_follows_a_witness_is_not_folded() {
     }
     let read = run.call(9000, "n1", json!({"type": "read"}), json!({"value": 0}));
     anomaly.ops.extend([add, read]);
-    run.events.sort_by_key(Event::time_ns);
 
-    insta::assert_snapshot!(format_rows(&to_rows(&run.events, &anomaly, false)), @r#"
+    insta::assert_snapshot!(format_rows(&run.condense(&focus_on(anomaly)).rows), @r#"
     0 n0 → n1, count {"n":0}, dropped
     4000 1, c1 → n0, add, ok
     4000 n0 → n1, count {"n":40}, dropped
@@ -213,44 +228,86 @@ fn connection_that_breaks_later_is_shown_at_its_end() {
     "#);
 }
 
-/// Ends `run` with `request` as the witness, and returns its excerpt.
-fn excerpt_of(mut run: TestRun, request: Value) -> String {
-    let mut anomaly = Anomaly::new(AnomalyKind::LostAdd, "wrong");
-    anomaly.ops.push(run.call(900, "n1", request, json!({})));
-    run.events.sort_by_key(Event::time_ns);
-    format_rows(&excerpt::to_rows(run.events, &anomaly, false))
+#[test]
+fn message_that_races_an_operation_gets_a_row_for_its_arrival() {
+    let mut run = TestRun::default();
+    run.send(504, ["n1", "n0"], &json!({"type": "got"}), &[511]);
+    run.call(510, "n0", json!({"type": "add"}), json!({}));
+
+    insta::assert_snapshot!(format_rows(&run.finish(900)), @r#"
+    504 n1 → n0, got
+    510 1, c1 → n0, add, ok
+    511 n1 → n0, got, arrives
+    900 3, c1 → n1, read, {"value":0}
+    "#);
 }
 
 #[test]
-fn excerpt_has_only_the_entries_of_the_failing_key() {
+fn message_that_another_sender_overtakes_has_its_arrival() {
     let mut run = TestRun::default();
-    for (time_ms, key) in [(0, "x"), (10, "y")] {
-        run.call(time_ms, "n0", json!({"type": "put", "key": key}), json!({}));
+    run.send(10, ["n0", "n1"], &count(1), &[13]);
+    run.send(11, ["n2", "n1"], &count(2), &[12]);
+
+    assert_eq!(run.finish(900)[0].outcome, "arrives at 0.013 s");
+}
+
+#[test]
+fn long_run_has_only_the_entries_of_the_failing_key() {
+    let mut run = TestRun::default();
+    run.call(0, "n0", json!({"type": "put", "key": "x"}), json!({}));
+    for time_ms in 40..70 {
+        run.call(time_ms, "n0", json!({"type": "put", "key": "y"}), json!({}));
     }
     let map = json!({"type": "state", "map": {"x": 1, "y": 2}});
     let list = json!({"type": "log", "pairs": [["y", 2], ["x", 1]]});
     run.send(20, ["n0", "n1"], &map, &[]);
     run.send(30, ["n0", "n1"], &list, &[]);
-    run.send(40, ["n0", "n1"], &json!({"type": "one", "key": "y"}), &[41]);
+    run.send(35, ["n0", "n1"], &json!({"type": "one", "key": "y"}), &[36]);
+    let mut focus = focus_on(Anomaly::new(AnomalyKind::LostAdd, "wrong"));
+    let get = run.call(900, "n1", json!({"type": "get", "key": "x"}), json!({}));
+    focus.anomaly.ops.push(get);
+    focus.subject = Subject::new(json!("x"), true);
 
-    insta::assert_snapshot!(excerpt_of(run, json!({"type": "get", "key": "x"})), @r#"
-    0 (messages and entries about other keys than "x" are omitted)
+    let sequence = run.condense(&focus);
+
+    assert_eq!(
+        sequence.note,
+        r#"Only the messages about key "x" are shown."#
+    );
+    insta::assert_snapshot!(format_rows(&sequence.rows), @r#"
     0 1, c1 → n0, put {"key":"x"}, ok
     20 n0 → n1, state {"map":{"x":1}}, dropped
     30 n0 → n1, log {"pairs":[["x",1]]}, dropped
-    900 5, c1 → n1, get {"key":"x"}, ok
+    900 63, c1 → n1, get {"key":"x"}, ok
     "#);
 }
 
-#[test]
-fn excerpt_without_a_key_starts_at_the_witness() {
-    let mut run = TestRun::default();
-    run.send(20, ["n0", "n1"], &count(1), &[21]);
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(24))]
 
-    insta::assert_snapshot!(excerpt_of(run, json!({"type": "read"})), @r"
-    0 (earlier events are omitted)
-    900 1, c1 → n1, read, ok
-    ");
+    /// However long a run is, its rows have the whole witness, and nothing else of earlier rounds.
+    #[test]
+    fn witness_is_never_cut_off(
+        op_count in 1..900u64,
+        picks in prop::collection::vec(any::<prop::sample::Index>(), 1..40),
+        start_ms in 0..900u64,
+    ) {
+        let mut run = TestRun::default();
+        let call = |time_ms| run.call(time_ms, "n0", count(time_ms), json!({}));
+        let indices = Vec::from_iter((0..op_count).map(call));
+        let mut focus = focus_on(Anomaly::new(AnomalyKind::LostAdd, "wrong"));
+        focus.anomaly.ops.extend(picks.iter().map(|pick| pick.get(&indices)));
+        focus.start_ns = start_ms * MS;
+
+        let rows = run.condense(&focus).rows;
+
+        for index in &focus.anomaly.ops {
+            let is_marked = |row: &SequenceRow| row.is_witness && row.op == (index + 1).to_string();
+            prop_assert!(rows.iter().any(is_marked), "{index}: {}", format_rows(&rows));
+        }
+        prop_assert!(rows.iter().all(|row| row.is_witness || row.time >= focus.start_ns));
+        prop_assert!(rows.len() <= picks.len() + SMALL_RUN_LINES);
+    }
 }
 
 proptest! {

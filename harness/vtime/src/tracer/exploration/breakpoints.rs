@@ -134,10 +134,7 @@ impl World {
     }
 
     fn note_unexplorable(&mut self, id: ThreadId, reason: &Unexplorable) {
-        let note = format!(
-            "has threads that --explore switched only at system calls, and not at locks, because \
-             {reason}"
-        );
+        let note = format!("{}, because {reason}", crate::SHALLOW_EXPLORATION);
         self.diagnostics
             .record_note(Some(self.node_index(id)), note);
     }

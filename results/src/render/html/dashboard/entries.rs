@@ -11,6 +11,7 @@ use crate::progress::Progress;
 use crate::quote::{escape_and_truncate_end, escape_control};
 use crate::render::html::layout::{LinkBase, badge, verdict_bar};
 use crate::render::html::table::{Cell, Controls, table};
+use crate::run_dir::strip_workspace;
 use crate::store::{IndexedBatch, IndexedRun, TIME_FORMAT, format_time};
 
 /// Number of campaigns in a card's history.
@@ -149,6 +150,7 @@ pub(super) fn run_row(run: &IndexedRun) -> Vec<Cell> {
 /// Returns the command of a run. Each path keeps the one directory that tells it from its like.
 fn describe_program(run: &IndexedRun) -> String {
     let shorten = |word: &'_ str| {
+        let word = strip_workspace(word);
         let start = word
             .rmatch_indices('/')
             .nth(1)

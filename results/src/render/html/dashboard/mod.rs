@@ -219,6 +219,8 @@ impl Dashboard {
                 input type="hidden" name="view" value="runs";
                 input type="hidden" name="verdict" value=(query.verdict);
                 input type="hidden" name="within" value=(query.within);
+                input type="hidden" name="sort" value=(<&str>::from(query.sort));
+                input type="hidden" name="ascending" value=(query.ascending);
                 input type="search" name="q" value=(query.q)
                     placeholder="Search" aria-label="Search runs";
                 (dropdown("workload", "all workloads", &query.workload, &self.names.workloads))

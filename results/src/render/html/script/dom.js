@@ -14,7 +14,7 @@ function filled(element, attributes, children) {
 const html = (tag, attributes, ...children) => filled(document.createElement(tag), attributes, children);
 const svg = (tag, attributes, ...children) =>
   filled(document.createElementNS("http://www.w3.org/2000/svg", tag), attributes, children);
-const rect = (x, y, width, height, style) => svg("rect", { x, y, width, height, class: style });
+const rect = (x, y, width, height, style) => svg("rect", { x, y, width: Math.max(0, width), height, class: style });
 const path = (d, style, width = 1) => svg("path", { d, class: style, "stroke-width": width });
 const label = (x, y, text, style, anchor = "start") => svg("text", { x, y, class: style, "text-anchor": anchor }, text);
 

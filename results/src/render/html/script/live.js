@@ -32,16 +32,27 @@ function replaceKeepingState(page) {
   successor?.setSelectionRange?.(...selection);
 }
 
+/** Shows or removes the notice that the page is no longer kept current. */
+function setConnected(isConnected) {
+  document.getElementById("offline")?.remove();
+  if (isConnected) return;
+  const textContent = "This page has lost its server, and may be out of date. Run splitbrain serve, and open the address that it prints.";
+  const notice = Object.assign(document.createElement("p"), { id: "offline", className: "notice", role: "alert", textContent });
+  document.querySelector("nav.bar").after(notice);
+}
+
 async function follow() {
   let shown = document.querySelector("nav.bar").dataset.live;
   while (shown !== undefined) {
     await new Promise((resolve) => setTimeout(resolve, INTERVAL_MS));
     if (document.hidden || document.querySelector(":is(select:open)")) continue;
-    // The server may have been stopped.
+    // A server that was stopped does not respond, and its successor refuses the old address.
     const text = await fetch(location.href).then((response) => response.text(), () => "");
     const page = new DOMParser().parseFromString(text, "text/html");
     const bar = page.querySelector("nav.bar");
-    if (!bar || bar.dataset.live === shown) continue;
+    if (Boolean(bar) === Boolean(document.getElementById("offline"))) setConnected(Boolean(bar));
+    // Replacing the page would lose the text that the reader has selected.
+    if (!bar || bar.dataset.live === shown || !getSelection().isCollapsed) continue;
     // A page without tables has nothing to keep, and may be followed by one with other scripts.
     if (typeof filterTables === "undefined") return location.reload();
     shown = bar.dataset.live;

@@ -102,9 +102,11 @@ function onKey(event) {
 function followAddress() {
   const fragment = new URLSearchParams(`to=${location.hash.slice(1)}`).get("to");
   const finding = run.findings.findIndex(({ kind, identity }) => [kind, identity].includes(fragment));
-  if (finding >= 0) return actions.finding(finding);
   const [message] = positions(run.id, [parseInt(location.hash.slice(1), 10)]);
-  if (message !== undefined) actions.around(run.sent[message]);
+  if (finding >= 0) actions.finding(finding);
+  else if (message !== undefined) actions.around(run.sent[message]);
+  else return;
+  $("viewer").scrollIntoView({ block: "nearest" });
 }
 
 function start() {

@@ -31,7 +31,7 @@ function stepsOfFinding(run, finding) {
     if (event === FAULT && matters[run.about[step]]) shown[step] = 1;
   });
   for (const step of finding.node_events) shown[step] = 1;
-  if (messages.length === 0) showEarlierFaults(run, shown, finding.node_events[0] ?? 0);
+  if (finding.messages.length === 0) showEarlierFaults(run, shown, finding.node_events[0] ?? 0);
   return shown;
 }
 

@@ -49,7 +49,7 @@ class Strip {
     const legend = [["client", "client"], ["soft", "inter-node"], ["nemesis", "dropped"]];
     const words = legend.map(([style, text]) => svg("tspan", { class: style, dx: 8 }, text));
     this.box.replaceChildren(svg("svg", { width: this.width, height: this.floor + 20, "aria-hidden": true },
-      this.bands(), this.traffic(), this.ticks(), this.marks,
+      this.bands(), this.rounds(), this.traffic(), this.ticks(), this.marks,
       label(EDGE_PX, this.floor - CHART_PX + 10, ["messages:", words], "halo soft")));
     this.mark();
   }
@@ -60,6 +60,16 @@ class Strip {
       const y = 6 + this.kinds.indexOf(kind) * BAND_PX;
       return svg("g", {}, svg("title", {}, text), rect(left, y, right - left, BAND_PX - 1, "band"),
         rect(left, y, 1.5, BAND_PX - 1, "solid nemesis"), label(Math.max(left, 0) + 4, y + 11, fitted(text, right - left - 4), "nemesis"));
+    });
+  }
+
+  /** Draws the start of each round, with its number if there is room. */
+  rounds() {
+    const starts = this.run.rounds.length > 1 ? this.run.rounds : [];
+    return starts.map((start, at) => {
+      const [left, right] = [this.x(start), this.x(starts[at + 1] ?? this.end)];
+      const name = [`round ${at + 1}`, `${at + 1}`].find((text) => fitted(text, right - left - 4) === text);
+      return [path(`M${left} 0V${this.floor}`, "soft dashed"), name && label(left + 3, this.floor - CHART_PX + 22, name, "halo soft")];
     });
   }
 

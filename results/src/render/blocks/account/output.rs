@@ -1,35 +1,41 @@
-//! Renders excerpts of the nodes' stderr.
+//! The excerpts of stderr that may explain a failure.
 
 use std::collections::BTreeSet;
 
 use checker::formatting::format_seconds;
 use checker::report::TestStatus;
 
-use super::style::{Style, Tone};
-use super::text::{format_paragraph, indent_lines, wrap};
+use super::Detail;
 use crate::document::{NodeReport, StderrExcerpt, UncaughtError, VerdictDocument};
 use crate::quote::is_message_log;
+use crate::render::blocks::{Block, Log, LogKind};
 
-/// The maximum number of node groups shown. Nodes with identical stderr and exit status form one
-/// group.
+/// The number of groups in a full account. Nodes with the same stderr and exit status form one.
 const MAX_GROUPS: usize = 2;
-
 /// Maximum number of lines per group.
-const MAX_LINES: usize = 10;
+pub(super) const MAX_LINES: usize = 10;
 
-/// The maximum number of terminal rows that one log line of a running node may wrap to.
-const MAX_ROWS_PER_LINE: usize = 2;
+/// Returns the most relevant stderr, or in full that of the nodes that exited or have an anomaly.
+pub(super) fn stderr(run: &VerdictDocument, detail: Detail) -> Vec<Block> {
+    let groups = group_nodes(run);
+    if detail == Detail::Short {
+        return Vec::from_iter(relevant_stderr(run, &groups));
+    }
 
-/// Renders the stderr that is most relevant to the first anomaly: that of a crashed node, or else
-/// the lines written at the time of the anomaly. If the anomaly refers to no operation or message,
-/// and so has no time, uses the last lines of a node that it names.
-pub(super) fn render_relevant_stderr(run: &VerdictDocument, style: Style) -> String {
+    let tails = groups.iter().take(MAX_GROUPS);
+    let tails = tails.map(|group| group_block(group, &group[0].stderr_tail));
+    excerpt(run).into_iter().chain(tails).collect()
+}
+
+/// Returns the stderr of a crashed node, or else the lines written at the time of the anomaly. If
+/// that refers to no operation or message, and so has no time, uses a node that it names.
+fn relevant_stderr(run: &VerdictDocument, groups: &[Vec<&NodeReport>]) -> Option<Block> {
     // The end of a runner's output may be about another test.
     let has_failed_test = VerdictDocument::primary_failure(&run.checks)
         .and_then(|check| check.test_run.as_ref())
         .is_some_and(|tests| tests.tests_with(TestStatus::Failed).next().is_some());
     if has_failed_test {
-        return String::new();
+        return None;
     }
 
     let has_time = run
@@ -37,42 +43,35 @@ pub(super) fn render_relevant_stderr(run: &VerdictDocument, style: Style) -> Str
         .is_some_and(|anomaly| !anomaly.ops.is_empty() || !anomaly.messages.is_empty());
     let has_log = |node: &NodeReport| node.stderr_tail.iter().any(|line| !is_message_log(line));
 
-    let groups = group_nodes(run);
     let mut relevant_group = groups.iter().find(|group| group[0].exit.is_some());
     if relevant_group.is_none() && run.evidence.uncaught.is_some() {
-        return String::new();
+        return None;
     }
     if relevant_group.is_none() && !has_time {
         relevant_group = groups.iter().find(|group| has_log(group[0]));
     }
 
-    if let Some(group) = relevant_group {
-        let mut tail = group[0].stderr_tail.clone();
-        tail.retain(|line| !is_message_log(line));
-        render_group(group, &tail, run, style)
-    } else if let Some(StderrExcerpt { node, time, lines }) = &run.evidence.stderr {
-        let head = format!("Stderr of {node} at {}:\n", format_seconds(*time));
-        head + &render_log_lines(lines, true, style)
-    } else {
-        String::new()
-    }
+    let Some(group) = relevant_group else {
+        return excerpt(run);
+    };
+    let mut tail = group[0].stderr_tail.clone();
+    tail.retain(|line| !is_message_log(line));
+    Some(group_block(group, &tail))
 }
 
-/// Renders the stack trace of an uncaught error, if there is one.
-pub(super) fn render_uncaught(error: Option<&UncaughtError>, style: Style) -> String {
-    error.map_or_else(String::new, |error| {
-        render_log_lines(&trace_excerpt(error), false, style)
-    })
+fn excerpt(run: &VerdictDocument) -> Option<Block> {
+    let StderrExcerpt { node, time, lines } = run.evidence.stderr.as_ref()?;
+    let title = format!("Stderr of {node} at {}", format_seconds(*time));
+    Log::block(
+        LogKind::Routine,
+        title,
+        last_lines(lines, MAX_LINES).collect(),
+    )
 }
 
-/// Renders an uncaught error that has caused no failure.
-pub(super) fn render_uncaught_warning(error: &UncaughtError, style: Style) -> String {
-    format_paragraph(&format!("Warning: {error}"), 0, style.columns())
-        + &render_uncaught(Some(error), style)
-}
-
-/// Returns the end of a trace at which the error is, because the innermost frames are there too.
-pub(in crate::render) fn trace_excerpt(error: &UncaughtError) -> Vec<String> {
+/// Returns the end of a stack trace at which the error is, because the innermost frames are there
+/// too.
+pub(in crate::render) fn stack_trace(error: &UncaughtError) -> Option<Block> {
     let is_error_last = error
         .trace
         .iter()
@@ -81,17 +80,7 @@ pub(in crate::render) fn trace_excerpt(error: &UncaughtError) -> Vec<String> {
     if !is_error_last {
         lines.truncate(MAX_LINES);
     }
-    last_lines(&lines, MAX_LINES).collect()
-}
-
-/// Renders the last stderr lines of the nodes that exited unexpectedly or are named in an anomaly.
-pub(super) fn render_stderr_tails(run: &VerdictDocument, style: Style) -> String {
-    let sections: Vec<String> = group_nodes(run)
-        .iter()
-        .take(MAX_GROUPS)
-        .map(|group| render_group(group, &group[0].stderr_tail, run, style))
-        .collect();
-    sections.join("\n")
+    Log::block(LogKind::Error, "", last_lines(&lines, MAX_LINES).collect())
 }
 
 /// Groups the affected nodes by stderr and exit status. Groups with a node from the first anomaly
@@ -136,45 +125,21 @@ fn affected_nodes(run: &VerdictDocument) -> impl Iterator<Item = &NodeReport> {
     })
 }
 
-fn render_group(
-    group: &[&NodeReport],
-    tail: &[String],
-    run: &VerdictDocument,
-    style: Style,
-) -> String {
+fn group_block(group: &[&NodeReport], tail: &[String]) -> Block {
     let first = group[0];
-    let ids: Vec<&str> = group.iter().map(|node| node.id.as_str()).collect();
-    let ids = ids.join(", ");
-    let path = format!("{}/{}", run.run_dir, first.stderr);
-
-    let title = match first.exit {
+    let ids = Vec::from_iter(group.iter().map(|node| node.id.as_str())).join(", ");
+    let (title, kind) = match first.exit {
         Some(exit) if first.stderr_tail.is_empty() => {
-            format!("{ids} {exit} and wrote nothing to stderr.")
+            return Block::Paragraph(format!("{ids} {exit} and wrote nothing to stderr."));
         }
-        Some(exit) => format!("{ids} {exit}. Last lines of stderr ({path}):"),
-        None => format!("Last lines of stderr from {ids} ({path}):"),
+        Some(exit) => (
+            format!("{ids} {exit}. Last lines of stderr"),
+            LogKind::Error,
+        ),
+        None => (format!("Last lines of stderr from {ids}"), LogKind::Routine),
     };
-    let head = format_paragraph(&title, 0, style.columns());
-    head + &render_log_lines(tail, first.exit.is_none(), style)
-}
-
-fn render_log_lines(lines: &[String], is_running: bool, style: Style) -> String {
-    let mut text = String::new();
-    for line in last_lines(lines, MAX_LINES) {
-        let mut wrapped = wrap(&line, style.columns() - 2);
-        // A running node's stderr is a log rather than a stack trace, and many libraries log every
-        // message, so truncate long lines.
-        if is_running && wrapped.len() > MAX_ROWS_PER_LINE {
-            wrapped = wrap(&line, style.columns() - 6);
-            wrapped.truncate(MAX_ROWS_PER_LINE);
-            wrapped[MAX_ROWS_PER_LINE - 1].push_str(" ...");
-        }
-        for row in indent_lines(&wrapped, 2).lines() {
-            text += &style.paint(Tone::Faint, row);
-            text.push('\n');
-        }
-    }
-    text
+    let lines = last_lines(tail, MAX_LINES).collect();
+    Block::Log(Log { title, lines, kind })
 }
 
 /// Returns the last `max` lines of stderr. Omits stack frames of the language runtime and shortens

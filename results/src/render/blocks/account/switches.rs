@@ -1,29 +1,24 @@
-//! Renders the thread switches that were forced.
+//! The thread switches that were forced.
 
-use super::style::Style;
-use super::text::format_paragraph;
 use crate::document::{SwitchEvidence, ThreadKind, ThreadSwitch};
+use crate::render::blocks::{Block, Log, LogKind};
 
-pub(super) fn render_switches(switches: &SwitchEvidence, style: Style) -> String {
+pub(super) fn block(switches: &SwitchEvidence) -> Option<Block> {
     let SwitchEvidence { total, shown } = switches;
     let title = if shown.len() == *total {
-        "Thread switches forced to simulate a busy machine:".to_owned()
+        "Thread switches forced to simulate a busy machine".to_owned()
     } else {
         format!(
             "{} of {total} thread switches forced to simulate a busy machine (`splitbrain \
-             shrink` finds those that matter):",
+             shrink` finds those that matter)",
             shown.len()
         )
     };
-
-    let mut text = format_paragraph(&title, 0, style.columns());
-    for switch in shown {
-        text += &render_switch(switch, style);
-    }
-    text
+    let lines = shown.iter().flat_map(describe_switch).collect();
+    Log::block(LogKind::Facts, title, lines)
 }
 
-fn render_switch(switch: &ThreadSwitch, style: Style) -> String {
+fn describe_switch(switch: &ThreadSwitch) -> Vec<String> {
     let ThreadSwitch { node, place, .. } = switch;
     let kind = match switch.kind {
         ThreadKind::Thread => "thread",
@@ -36,13 +31,14 @@ fn render_switch(switch: &ThreadSwitch, style: Style) -> String {
     };
 
     let time_s = switch.time as f64 / 1e9;
-    let line = format!("{time_s:.6} s, {node}: a {kind} {action} at {place}");
-    let mut text = format_paragraph(&line, 2, style.columns());
+    let mut lines = vec![format!(
+        "{time_s:.6} s, {node}: a {kind} {action} at {place}"
+    )];
     for (ordinal, places) in ["second", "third"].iter().zip(&switch.meanwhile) {
-        let line = format!("meanwhile a {ordinal} {kind} ran {}", join_places(places));
-        text += &format_paragraph(&line, 4, style.columns());
+        let places = join_places(places);
+        lines.push(format!("  meanwhile a {ordinal} {kind} ran {places}"));
     }
-    text
+    lines
 }
 
 /// Joins places, and names a file only once for consecutive lines.
