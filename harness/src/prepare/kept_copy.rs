@@ -10,10 +10,11 @@ use std::path::{Path, PathBuf};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
+use results::document::WORKSPACE_NAME;
 use results::run_dir::walk_tree;
 use results::run_dir::{
-    PROGRAMS_ARCHIVE, PROGRAMS_DIR, REMOVED_FILE, WORKSPACE_NAME, disk_usage, open_regular_file,
-    remove_tree, trim_to_size,
+    PROGRAMS_ARCHIVE, PROGRAMS_DIR, REMOVED_FILE, disk_usage, open_regular_file, remove_tree,
+    trim_to_size,
 };
 use results::untrusted::UntrustedDir;
 use sandbox::lookup;

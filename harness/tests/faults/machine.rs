@@ -188,7 +188,7 @@ fn log_and_markdown_show_the_file_operations() {
     for part in [
         "simulated as ext4",
         "n0: lost the rename",
-        "a client sends \"add",
+        ": add {",
         "mount -o loop",
     ] {
         assert!(markdown.contains(part), "{markdown}");

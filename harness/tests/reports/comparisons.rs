@@ -69,4 +69,11 @@ fn dashboard_offers_only_an_existing_result_of_the_same_test() {
     assert!(!is_offered("class-two"));
     let runs = server.get("/?view=runs&within=class-one");
     assert!(!runs.contains(">splitbrain-submission"), "{runs}");
+    let (_, link) = runs.split_once("href=\"class-one/").expect("a run");
+    let (path, _) = link.split_once('"').expect("a URL");
+    assert!(
+        server
+            .get(&format!("/class-one/{path}"))
+            .contains(">50% #2.py</a>")
+    );
 }

@@ -79,8 +79,10 @@ fn refused_request_is_named() {
     ];
     edit(&env, "quorum-kv/peer.go", &gives_up);
 
-    let grade = env.run_json("grade quorum-kv --item highest-version --dir quorum-kv");
+    let grade =
+        env.run_json("grade quorum-kv --item highest-version --item stale-peer --dir quorum-kv");
 
+    assert_eq!(grade["items"][0]["cause"], grade["items"][1]["cause"]);
     let note = grade["items"][0]["note"].as_str().expect("a note");
     assert!(
         note.contains("peer0 refused client's request PUT /kv/k1 with status 503"),

@@ -76,11 +76,7 @@ pub use failure::{Failure, HostFault, ProgramFault};
 pub use host::Host;
 pub use layer::{CopyOn, CopyRule, Layer};
 pub use model::determinism::{Determinism, Diagnostic, Diagnostics, Impact};
-pub use switch::{Actor, Switch, SwitchPoint};
+pub use switch::{Actor, SHALLOW_EXPLORATION, Switch, SwitchPoint};
 
 /// Whether this build supports virtual time. [`probe()`] checks whether the machine allows it.
 pub const IS_SUPPORTED: bool = cfg!(virtual_time);
-
-/// The start of the note about a process whose threads were explored less than usual.
-pub const SHALLOW_EXPLORATION: &str =
-    "has threads that --explore switched only at system calls, and not at locks";

@@ -5,6 +5,10 @@ use std::sync::Arc;
 
 use crate::command::TimeNs;
 
+/// The start of the note about a process whose threads were explored less than usual.
+pub const SHALLOW_EXPLORATION: &str =
+    "has threads that --explore switched only at system calls, and not at locks";
+
 /// The suspension of one thread or goroutine, and the progress of others during it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Switch {

@@ -37,7 +37,7 @@ pub struct Evidence {
     /// The thread switches that `--explore` forced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub switches: Option<SwitchEvidence>,
-    /// The faults that came before the failure of a server.
+    /// The faults that came before the failure of a server, or that damaged files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faults: Option<FaultHistory>,
     /// The software under test, if the run failed.

@@ -212,6 +212,35 @@ mod tests {
     use checker::report::FailureSite;
 
     use super::*;
+    use crate::document::EvidenceMessage;
+
+    #[test]
+    fn only_an_error_of_the_server_is_a_refusal() {
+        let refusal = |status: u16| {
+            let bodies = [
+                r#"{"method":"PUT"}"#.to_owned(),
+                format!(r#"{{"status":{status}}}"#),
+            ];
+            let mut anomaly = Anomaly::new(AnomalyKind::WrongExit, "");
+            let mut run = VerdictDocument::default();
+            for (id, body) in (1..).zip(bodies) {
+                anomaly.messages.push(id);
+                run.evidence.messages.push(EvidenceMessage {
+                    id,
+                    src: String::new(),
+                    dest: String::new(),
+                    body,
+                    steps: Vec::new(),
+                });
+            }
+            run.checks
+                .push(CheckResult::from_anomaly("client", anomaly));
+            run.find_refusal()
+        };
+
+        assert_eq!(refusal(503).as_deref(), Some("PUT refused with 503"));
+        assert_eq!(refusal(404), None);
+    }
 
     #[test]
     fn text_has_the_kind_the_subject_and_the_location() {

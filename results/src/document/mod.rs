@@ -27,6 +27,7 @@ mod switches;
 mod uncaught;
 mod variables;
 mod verdict;
+mod workspace;
 
 pub use checker::report::{LatencyMs, MessageCounts, OpCounts};
 
@@ -61,6 +62,8 @@ pub use switches::{SwitchEvidence, ThreadKind, ThreadSwitch};
 pub use uncaught::UncaughtError;
 pub use variables::{ValueFingerprint, WithheldValue};
 pub use verdict::{DeterminismLevel, NodeExit, NodeReport, TimeMode, VerdictDocument};
+pub use workspace::WORKSPACE_NAME;
+pub(crate) use workspace::strip_workspace;
 
 #[cfg(test)]
 pub(crate) mod fixtures;

@@ -10,8 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use strum::IntoStaticStr;
 
-use super::{Circumstances, Evidence, Reduction, Stats, StopReason, conclude};
-use crate::run_dir::strip_workspace;
+use super::{Circumstances, Evidence, Reduction, Stats, StopReason, conclude, strip_workspace};
 
 /// The result of one run, as stored in `verdict.json` and printed by `--format json`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -12,10 +12,15 @@ const MAX_AFTER: usize = 4;
 /// Maximum number of bytes of a log that are searched.
 const MAX_LOG_BYTES: u64 = 64 << 20;
 
+/// Returns the path of the log of a process's file operations, relative to the run directory.
+pub(super) fn log_name(id: &str) -> String {
+    format!("{NODES_DIR}/{id}.disk.log")
+}
+
 /// Returns the operations around `damage` on the files that it names, if there are any.
 pub(super) fn around(dir: &RunDir, damage: &NodeEvent) -> Option<FileOperations> {
     let names = Vec::from_iter(paths(damage).iter().map(|path| format!("{path:?}")));
-    let log = format!("{NODES_DIR}/{}.disk.log", damage.node);
+    let log = log_name(&damage.node);
     let mut operations = read_timestamped_log(dir, &log, MAX_LOG_BYTES, usize::MAX);
     operations.retain(|(_, text)| names.iter().any(|name| text.contains(name)));
     if operations.is_empty() {

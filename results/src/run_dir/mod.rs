@@ -104,8 +104,6 @@ pub const SCENARIO_FILE: &str = "scenario.toml";
 pub const WORKLOAD_FILE: &str = "workload.toml";
 /// Name of the directory that holds a copy of the project. A run keeps only the changed files.
 pub const PROGRAMS_DIR: &str = "programs";
-/// Name of the directory in which a submission is built and run. Recorded paths are known by it.
-pub const WORKSPACE_NAME: &str = "splitbrain-submission";
 
 /// A handle to the directory that stores the files of one run.
 #[derive(Debug, Clone)]
@@ -120,15 +118,6 @@ pub struct RunDir {
 #[must_use]
 pub fn has_recording(dir: &Path) -> bool {
     is_present(&dir.join(JOURNAL_FILE)) && is_present(&dir.join(HISTORY_FILE))
-}
-
-/// Returns a path in the copy of a submission relative to its root, and any other path as it is.
-pub(crate) fn strip_workspace(path: &str) -> &str {
-    match path.split_once(&format!("/{WORKSPACE_NAME}/{PROGRAMS_DIR}")) {
-        Some((_, "")) => ".",
-        Some((_, in_copy)) => in_copy.trim_start_matches(['/', '#']),
-        None => path,
-    }
 }
 
 /// Returns the run that contains `dir` as its shrunk run, or else `dir`. A new directory belongs
@@ -301,28 +290,36 @@ impl RunDir {
     }
 
     /// Adds what reports tell about the first anomaly to `run`, which has its other evidence and
-    /// statistics: the sequence of messages, the traffic of a stuck node, and a server's faults.
+    /// statistics: the sequence of messages, the traffic of a stuck node, and the faults of a
+    /// server or a disk.
     pub fn add_account(&self, run: &mut VerdictDocument) -> Result<(), RunDirError> {
         let Some(anomaly) = run.primary_anomaly() else {
             return Ok(());
         };
-        if run.stats.links.is_some() && run.verdict == Verdict::Invalid {
-            run.evidence.faults = faults::collect(self, anomaly, &run.evidence)?;
+        let is_server = run.stats.links.is_some();
+        let has_disks = run
+            .nodes
+            .iter()
+            .any(|node| is_present(&self.path.join(file_operations::log_name(&node.id))));
+        if run.verdict == Verdict::Invalid && (is_server || has_disks) {
+            let faults = faults::collect(self, anomaly, &run.evidence)?;
+            run.evidence.faults =
+                faults.filter(|faults| is_server || faults.file_operations.is_some());
         }
 
-        self.add_sequence(run)?;
-        if run.evidence.sequence.is_empty() || !run.evidence.sequence_note.is_empty() {
+        let is_whole = self.add_sequence(run)?;
+        if !is_whole {
             run.evidence.traffic = traffic::summarize(self, run)?;
         }
         Ok(())
     }
 
-    /// Adds only the sequence of messages.
-    pub(crate) fn add_sequence(&self, run: &mut VerdictDocument) -> Result<(), RunDirError> {
+    /// Adds only the sequence of messages. Returns whether it shows the whole run.
+    pub(crate) fn add_sequence(&self, run: &mut VerdictDocument) -> Result<bool, RunDirError> {
         let sequence = sequence::read(self, run)?;
         run.evidence.sequence = sequence.rows;
         run.evidence.sequence_note = sequence.note;
-        Ok(())
+        Ok(sequence.is_whole)
     }
 
     /// Writes the verdict atomically. Call this after the history and the journal are complete.

@@ -20,7 +20,8 @@ fn record(bug: &Bug, seed: Seed) -> VerdictDocument {
     let dir = RunDir::create_at(temp.path()).expect("a run directory");
     let mut writer = EventWriter::create(&dir).expect("a journal");
     let mut options = bug_options(bug);
-    options.time_limit = 5.0;
+    options.time_limit = 4.0;
+    options.rate = 15.0;
     let mut on_event = |event: &_| writer.on_event(event);
     let report = simulate(&bug.node, Some(&bug.name), seed, options, &mut on_event).expect("a run");
     assert!(writer.finish().first_error.is_none());

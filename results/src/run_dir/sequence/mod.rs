@@ -44,6 +44,8 @@ pub(super) struct Sequence {
     pub(super) rows: Vec<SequenceRow>,
     /// A sentence about the rows that are left out, unless none is.
     pub(super) note: String,
+    /// Whether the rows show the run, or its failed round, from its start to its end.
+    pub(super) is_whole: bool,
 }
 
 /// The failure that the rows explain.
@@ -158,6 +160,7 @@ fn condense(window: Window, focus: &Focus) -> Sequence {
     };
     Sequence {
         rows: steps.into_iter().map(|step| step.row).collect(),
+        is_whole: note.is_empty() && !window.continues,
         note,
     }
 }

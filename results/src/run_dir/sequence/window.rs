@@ -27,6 +27,8 @@ pub(super) struct Window {
     pub(super) is_small: bool,
     /// Whether events of that round are missing.
     pub(super) has_gaps: bool,
+    /// Whether the main phase goes on after the witness.
+    pub(super) continues: bool,
 }
 
 #[derive(Default)]
@@ -48,10 +50,12 @@ impl Window {
         let mut reader = Reader::default();
         let mut pending_ops = BTreeSet::from_iter(focus.anomaly.ops.iter().copied());
         let mut later_count = 0;
+        let mut continues = false;
         for event in events {
             let event = event?;
             if pending_ops.is_empty() && !focus.anomaly.ops.is_empty() {
                 later_count += 1;
+                continues |= is_main_op(&event);
                 if later_count > MAX_LATER_EVENTS {
                     reader.forget_pending_ops();
                     break;
@@ -76,14 +80,14 @@ impl Window {
             events: reader.earlier,
             is_small: reader.op_count <= MAX_SMALL_OPS,
             has_gaps: reader.has_gaps,
+            continues,
         })
     }
 }
 
 impl Reader {
     fn push(&mut self, event: Event) {
-        let is_main_op = matches!(&event, Event::Invoke(op) if !op.is_final);
-        self.op_count += usize::from(is_main_op);
+        self.op_count += usize::from(is_main_op(&event));
         self.body_bytes += body_bytes(&event);
         self.latest.push_back(event);
     }
@@ -153,6 +157,10 @@ impl Reader {
         }
         self.earlier.push(event);
     }
+}
+
+fn is_main_op(event: &Event) -> bool {
+    matches!(event, Event::Invoke(op) if !op.is_final)
 }
 
 fn is_relevant(event: &Event, focus: &Focus) -> bool {

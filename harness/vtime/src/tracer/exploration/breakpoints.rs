@@ -134,7 +134,7 @@ impl World {
     }
 
     fn note_unexplorable(&mut self, id: ThreadId, reason: &Unexplorable) {
-        let note = format!("{}, because {reason}", crate::SHALLOW_EXPLORATION);
+        let note = format!("{}, because {reason}", crate::switch::SHALLOW_EXPLORATION);
         self.diagnostics
             .record_note(Some(self.node_index(id)), note);
     }

@@ -6,12 +6,12 @@ use checker::Verdict;
 use maud::{Markup, html};
 
 use super::query::DashboardQuery;
+use crate::document::strip_workspace;
 use crate::outcome::STAFF_REPORT_FILE;
 use crate::progress::Progress;
 use crate::quote::{escape_and_truncate_end, escape_control};
 use crate::render::html::layout::{LinkBase, badge, verdict_bar};
 use crate::render::html::table::{Cell, Controls, table};
-use crate::run_dir::strip_workspace;
 use crate::store::{IndexedBatch, IndexedRun, TIME_FORMAT, format_time};
 
 /// Number of campaigns in a card's history.
