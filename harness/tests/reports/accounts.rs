@@ -6,7 +6,7 @@ use support::{Skip, host, require};
 fn set_up(tools: &[&str]) -> Result<TestEnv, Skip> {
     host::exact_replay()?;
     let env = TestEnv::with_tools(tools)?;
-    env.assert_succeeds("cp -r $FIXTURES/nightly/. $FIXTURES/accounts/. .");
+    env.assert_succeeds("cp -r $FIXTURES/nightly/. $FIXTURES/accounts/. $FIXTURES/rounds/*.js .");
     Ok(env)
 }
 
@@ -15,7 +15,7 @@ fn acknowledgment_is_shown_arriving_after_the_add_that_it_erases() {
     let env = require!(set_up(&["node"])).with_shrinking();
 
     env.assert_prints(
-        "splitbrain grade counter --bin bad_ack_clears_all.js --item unreliable --seed 1",
+        "splitbrain grade counter --bin ack_clears_all.js --item unreliable --seed 1",
         1,
         "n0 got ... op 3: add ... n0 got ... ⇒ arrives",
     );
@@ -25,7 +25,7 @@ fn acknowledgment_is_shown_arriving_after_the_add_that_it_erases() {
 fn failed_search_names_its_round_and_links_to_the_smallest_run() {
     let env = require!(set_up(&["node"])).with_shrinking();
 
-    let command = "splitbrain grade counter --bin bad_ack_clears_all.js --item search --out g \
+    let command = "splitbrain grade counter --bin ack_clears_all.js --item search --out g \
                    --markdown g.md --gradescope g.json";
     let report = env.assert_exits(command, 1).stdout;
 
