@@ -39,7 +39,7 @@ pub(super) struct Side {
     pub(super) time: String,
     /// The workload or the suite, the program and the seed.
     pub(super) subject: String,
-    /// What must be equal in two results of the same test.
+    /// The settings that must be equal for two results to be comparable.
     #[serde(skip)]
     settings: BTreeMap<String, String>,
 }

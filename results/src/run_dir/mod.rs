@@ -289,7 +289,7 @@ impl RunDir {
         lookup::collect_evidence(self, query)
     }
 
-    /// Adds what reports tell about the first anomaly to `run`, which has its other evidence and
+    /// Adds the account of the first anomaly to `run`, which has its other evidence and
     /// statistics: the sequence of messages, the traffic of a stuck node, and the faults of a
     /// server or a disk.
     pub fn add_account(&self, run: &mut VerdictDocument) -> Result<(), RunDirError> {

@@ -120,7 +120,7 @@ pub(super) fn read(dir: &RunDir, run: &VerdictDocument) -> Result<Sequence, RunD
     Ok(condense(window, &focus))
 }
 
-/// Returns no rows if they would show no message.
+/// Reduces `window` to the rows of a report. Returns none if no row would be a message.
 fn condense(window: Window, focus: &Focus) -> Sequence {
     // No single message shows that a run as a whole exceeds a limit.
     let is_about_totals = matches!(

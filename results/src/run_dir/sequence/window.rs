@@ -17,7 +17,7 @@ const MAX_LARGE_EVENTS: usize = 2_000;
 const MAX_BODY_BYTES: usize = 8 << 20;
 /// The number of earlier events beyond which only those of the witness are kept.
 const MAX_EARLIER_EVENTS: usize = 1_000;
-/// The number of events after the witness, which only tell what became of the earlier messages.
+/// The number of events after the witness, which only show the fate of earlier messages.
 const MAX_LATER_EVENTS: usize = 1_000;
 
 /// The events from which rows are selected.

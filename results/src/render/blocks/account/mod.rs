@@ -2,8 +2,8 @@
 //!
 //! - `witness` has the rows of an anomaly for which the run has stored no sequence.
 //! - `state` has the faults, the stacks and the traffic, and `switches` the thread switches.
-//! - `output` has what the programs wrote.
-//! - `item` adds what only an item of a suite has.
+//! - `output` has the excerpts of stderr.
+//! - `item` adds the transcript and the build output of a suite's item.
 
 pub(in crate::render) mod item;
 pub(in crate::render) mod output;
@@ -35,14 +35,14 @@ pub(in crate::render) enum Detail {
 pub(in crate::render) struct Account<'a> {
     /// The run that was tested.
     original: &'a VerdictDocument,
-    /// The run that is told, which may be smaller.
+    /// The run that the account describes: `original` or its shrunk run.
     run: &'a VerdictDocument,
     /// Whether the reader has seen the summary of each check of `run`.
     follows_summary: bool,
 }
 
 impl<'a> Account<'a> {
-    /// Tells the smallest run that fails like `original`.
+    /// Describes the smallest run that fails like `original`.
     pub(in crate::render) fn of_smallest(original: &'a VerdictDocument) -> Self {
         Self {
             run: original.reported(),
@@ -50,7 +50,7 @@ impl<'a> Account<'a> {
         }
     }
 
-    /// Tells `run` itself.
+    /// Describes `run` itself.
     pub(in crate::render) fn of_run(run: &'a VerdictDocument) -> Self {
         Self {
             original: run,
