@@ -4,8 +4,10 @@ use checker::history::Invocation;
 use workloads::event::{DropReason, MessageNote, NodeEvent, NodeEventKind};
 
 use super::body::shorten;
-use super::exchanges::Message;
-use super::steps::{is_late, join};
+use super::exchanges::{Message, Moment};
+
+/// The delay from which a message counts as late.
+pub(super) const LATE_NS: u64 = 50_000_000;
 
 /// Describes the start or the end of a process, unless it is the first start.
 pub(super) fn describe_change(event: &NodeEvent) -> Option<String> {
@@ -67,4 +69,15 @@ pub(super) fn describe_op(op: &Invocation) -> String {
 pub(super) fn op_label(op: &Invocation) -> String {
     let phase = if op.is_final { " (final)" } else { "" };
     format!("{}{phase}", op.index + 1)
+}
+
+pub(super) fn is_late(start: Moment<'_>, end: Moment<'_>) -> bool {
+    end.event.time_ns.saturating_sub(start.event.time_ns) >= LATE_NS
+}
+
+/// Joins the phrases that are not empty with commas.
+pub(super) fn join(phrases: &[&str]) -> String {
+    let mut phrases = phrases.to_vec();
+    phrases.retain(|phrase| !phrase.is_empty());
+    phrases.join(", ")
 }

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use checker::formatting::format_seconds;
 use strum::VariantArray;
 
-use super::steps::{Step, join};
+use super::describe::join;
+use super::steps::Step;
 use crate::document::SequenceRow;
 
 /// The number of lines that fit on a screen together with the rest of a report.

@@ -11,12 +11,11 @@ use workloads::event::MessageNote;
 
 use super::Focus;
 use super::body::{MAX_CHARS, MAX_WITNESS_CHARS, shorten};
-use super::describe::{changes_data, describe_change, describe_fate, describe_op, op_label};
+use super::describe::{
+    LATE_NS, changes_data, describe_change, describe_fate, describe_op, is_late, join, op_label,
+};
 use super::exchanges::{Exchanges, Message, Moment};
 use crate::document::SequenceRow;
-
-/// The delay from which a message counts as late.
-const LATE_NS: u64 = 50_000_000;
 
 /// A row before folding.
 #[derive(Clone, Default)]
@@ -426,10 +425,6 @@ fn select_ops(
     shown
 }
 
-pub(super) fn is_late(start: Moment<'_>, end: Moment<'_>) -> bool {
-    end.event.time_ns.saturating_sub(start.event.time_ns) >= LATE_NS
-}
-
 /// Returns whether a drop is more than the orderly end of a connection.
 fn has_failed(drop: Moment<'_>) -> bool {
     drop.event.note.as_ref().is_none_or(MessageNote::is_drop)
@@ -441,11 +436,4 @@ fn find_break<'a>(message: &Message<'a>) -> Option<Moment<'a>> {
         Some(MessageNote::Closed { bytes, .. }) => bytes != [0, 0],
         _ => false,
     })
-}
-
-/// Joins the phrases that are not empty with commas.
-pub(super) fn join(phrases: &[&str]) -> String {
-    let mut phrases = phrases.to_vec();
-    phrases.retain(|phrase| !phrase.is_empty());
-    phrases.join(", ")
 }

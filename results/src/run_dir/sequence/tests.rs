@@ -121,7 +121,7 @@ fn format_rows(rows: &[SequenceRow]) -> String {
     let format = |row: &SequenceRow| {
         let time_ms = row.time / MS;
         let parts = [&row.op, &row.route(), &row.text, &row.outcome];
-        format!("{time_ms} {}\n", steps::join(&parts.map(String::as_str)))
+        format!("{time_ms} {}\n", describe::join(&parts.map(String::as_str)))
     };
     rows.iter().map(format).collect()
 }
