@@ -300,6 +300,12 @@ impl<'a> Engine<'a> {
         (self.cx.phase.as_str(), self.cx.now_ns)
     }
 
+    /// Returns the number of messages so far, including those of clients.
+    #[must_use]
+    pub fn message_count(&self) -> u64 {
+        self.cx.messages.total
+    }
+
     /// Returns whether the nodes should get time to exit on EOF. That does not apply to servers
     /// and transcripts, or after a misbehaving node or `stop_on_violation` has aborted the run.
     #[must_use]

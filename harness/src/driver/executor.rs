@@ -159,6 +159,11 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
         self.engine.is_starting()
     }
 
+    /// Returns the number of messages so far.
+    pub(super) fn message_count(&self) -> u64 {
+        self.engine.message_count()
+    }
+
     /// Returns whether the nodes should get time to exit on EOF.
     pub(super) fn ends_gracefully(&self) -> bool {
         self.engine.ends_gracefully()

@@ -21,7 +21,7 @@ use crate::cli::output::Output;
 use crate::cli::output::progress::Progress;
 use crate::cli::{FatalError, scenario};
 use crate::program::{Program, Settings};
-use crate::rerun::shrink::quick::{Budget, WORK_PER_FAILURE, shrink_failure};
+use crate::rerun::shrink::quick::{Budget, shrink_failure};
 use crate::rerun::{crash_points, seeds};
 use crate::run::store::{DEFAULT_STORE_DIR, claim_run_dirs};
 use crate::run::{RunLocation, RunRequest};
@@ -288,7 +288,7 @@ fn run_until_failure(
 /// Searches briefly for a smaller run with the same failure, if `run` has one.
 fn shrink(run: &mut VerdictDocument, program: &Program, executor: &mut Executor, output: &Output) {
     let mut budget = Budget {
-        work: WORK_PER_FAILURE,
+        work: f64::INFINITY,
         deadline: None,
     };
     if budget.covers(run) && executor.signal_exit().is_none() {

@@ -37,6 +37,8 @@ pub(crate) struct Probes {
     pub(crate) debugger: Option<(debugger::Request, debugger::Session)>,
     /// Whether the run's report will be discarded.
     pub(crate) is_trial: bool,
+    /// The number of messages after which the run is of no interest, and is stopped.
+    pub(crate) max_messages: Option<u64>,
     /// The stacks of the first node that crashed or hung.
     pub(crate) stacks: Option<NodeStacks>,
     /// The switches that were forced in a run that failed, oldest first.
@@ -219,6 +221,12 @@ impl Driver<'_, VirtualBackend<'_>> {
 
             if progress == Progress::Quiescent {
                 self.backend.world.advance_to(self.now_ns);
+            }
+            if let Some(limit) = self.backend.probes.max_messages
+                && self.message_count() > limit
+                && !self.is_done
+            {
+                return Err(StopReason::Limit(format!("it sent over {limit} messages")));
             }
         }
         Ok(())

@@ -29,6 +29,22 @@ pub(super) struct CandidateRunner<'a> {
     pub(super) deadline: Option<Instant>,
 }
 
+/// The size above which a candidate is of no use.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct CandidateLimits {
+    /// The operations of a run that may become the best.
+    pub(super) operations: usize,
+    /// The messages after which the run is abandoned.
+    pub(super) messages: Option<u64>,
+}
+
+impl CandidateLimits {
+    pub(super) const NONE: Self = Self {
+        operations: usize::MAX,
+        messages: None,
+    };
+}
+
 /// The result of running a candidate.
 pub(super) struct CandidateRun {
     pub(super) outcome: TrialOutcome,
@@ -66,10 +82,13 @@ impl CandidateRunner<'_> {
         &mut self,
         plan: &Plan,
         label: &str,
-        max_operations: usize,
+        limits: CandidateLimits,
     ) -> Result<CandidateRun, FatalError> {
         let mut collector = TraceCollector::new(plan);
-        let mut probes = Probes::default();
+        let mut probes = Probes {
+            max_messages: limits.messages,
+            ..Probes::default()
+        };
         let mut verdict = self.run(
             plan,
             label,
@@ -77,8 +96,12 @@ impl CandidateRunner<'_> {
             &mut probes,
         )?;
 
+        let messages = verdict.stats.messages.all;
+        let is_abandoned = limits.messages.is_some_and(|limit| messages > limit);
         let found = if verdict.is_interrupted() || self.is_out_of_time() {
             Err(Miss::Undecided)
+        } else if is_abandoned && !verdict.is_complete() {
+            Err(Miss::Skipped)
         } else {
             self.target.find_in(&verdict.checks)
         };
@@ -89,7 +112,7 @@ impl CandidateRunner<'_> {
             trace.switches = switches
                 .map(|switch| (switch.id, switch.duration))
                 .collect();
-            if trace.operations.len() <= max_operations {
+            if trace.operations.len() <= limits.operations {
                 let OutputDirs { best, candidate } = &self.dirs;
                 verdict = move_run(candidate, best, &self.executor.settings)?;
             }

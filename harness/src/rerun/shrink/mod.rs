@@ -12,7 +12,7 @@
 //! - `trace` collects what a run has done.
 //! - `candidates` runs plans, and keeps the files of the best one.
 //! - `runner` searches thoroughly, for the command `shrink`.
-//! - `quick` searches within a small budget, before a failure is reported.
+//! - `quick` searches within a small budget, before a failure is reported. `work` is its measure.
 //! - [`report`] formats the result.
 
 mod candidates;
@@ -24,6 +24,7 @@ mod size;
 mod step;
 mod target;
 mod trace;
+mod work;
 
 use std::collections::BTreeMap;
 
@@ -50,6 +51,8 @@ pub enum Miss {
     OtherFailure,
     /// The verdict is UNKNOWN.
     Undecided,
+    /// The run would take too much work, so it was not started or not finished.
+    Skipped,
 }
 
 /// A function that runs a candidate plan, given the state of the search. It returns `None` to
@@ -182,7 +185,7 @@ impl Shrinker {
         match self.misses.get(&plan_hash(&self.best.without_faults()))? {
             Miss::Passed => Some(FaultFreeOutcome::Passes),
             Miss::OtherFailure => Some(FaultFreeOutcome::OtherFailure),
-            Miss::Undecided => None,
+            Miss::Undecided | Miss::Skipped => None,
         }
     }
 
@@ -216,6 +219,7 @@ impl Shrinker {
                 self.trace = trace;
                 true
             }
+            Err(Miss::Skipped) => false,
             Err(miss) => {
                 self.misses.insert(plan_hash(&plan), miss);
                 false
@@ -227,6 +231,15 @@ impl Shrinker {
     #[must_use]
     pub fn max_operations(&self) -> usize {
         self.original_trace.operations.len()
+    }
+
+    /// Returns the share of the smallest run's rounds and operations that `candidate` keeps.
+    fn share_kept(&self, candidate: &Plan) -> f64 {
+        let omitted = &candidate.omitted_ops;
+        let kept = self.trace.select(|op| !omitted.contains(op.id.0, op.id.1));
+        let operations = kept.len() as f64 / self.trace.operations.len().max(1) as f64;
+        let rounds = candidate.rounds.len().max(1) as f64 / self.trace.rounds.max(1) as f64;
+        operations * rounds.min(1.0)
     }
 
     /// Returns the smallest failing plan found so far.

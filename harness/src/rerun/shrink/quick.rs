@@ -1,7 +1,6 @@
-//! Shrinks a failure before it is reported, within a small budget.
+//! Shrinks a failure before it is reported, within a budget in proportion to its run.
 //!
-//! The budget counts work, which follows from the events of a run. A report is therefore the same
-//! on every machine. The unit of work is the start of one process.
+//! The budget counts [`Work`], so a report is the same on every machine.
 
 use std::path::Path;
 use std::time::Instant;
@@ -12,23 +11,31 @@ use results::VerdictDocument;
 use results::document::{Reduction, with_bounded_texts};
 use results::run_dir::{CANDIDATE_DIR, EventReader, SHRUNK_DIR, remove_result};
 
-use super::candidates::{CandidateRunner, OutputDirs};
-use super::{ShrinkStep, Shrinker, Target, TraceCollector, TrialOutcome};
+use super::candidates::{CandidateLimits, CandidateRunner, OutputDirs};
+use super::work::Work;
+use super::{Miss, ShrinkStep, Shrinker, Target, TraceCollector, TrialOutcome};
 use crate::error::FatalError;
 use crate::program::Program;
 use crate::run::recorded_run::RecordedRun;
 use crate::workers::Executor;
 
-/// The work that one failure may take.
-pub(crate) const WORK_PER_FAILURE: f64 = 80.0;
+/// The work that a search may take, as a multiple of that of the run.
+const WORK_PER_RUN: f64 = 2.0;
+/// The work that the search may take however small the run is.
+const MIN_WORK: f64 = 80.0;
 
-/// The messages and the virtual seconds that cost about as much as starting a small program.
-const MESSAGES_PER_UNIT: f64 = 500.0;
-const NODE_SECONDS_PER_UNIT: f64 = 50.0;
+/// The steps that keep few operations. They come first if the budget covers fewer than
+/// [`WHOLE_CANDIDATES`] runs. Otherwise they come later, because they make nodes hard to remove.
+const SMALLEST_STEPS: [ShrinkStep; 4] = [
+    ShrinkStep::Witness,
+    ShrinkStep::SingleOperation,
+    ShrinkStep::Ends,
+    ShrinkStep::Keys,
+];
+const WHOLE_CANDIDATES: f64 = 4.0;
 
 /// The steps that remove what a reader would have to skip. Times do not make a report longer.
-const STEPS: [ShrinkStep; 14] = [
-    ShrinkStep::Rounds,
+const STEPS: [ShrinkStep; 13] = [
     ShrinkStep::AllFaults,
     ShrinkStep::Nodes,
     ShrinkStep::FairSchedule,
@@ -46,7 +53,7 @@ const STEPS: [ShrinkStep; 14] = [
 
 /// The limits of one or more searches.
 pub(crate) struct Budget {
-    /// The work that is left.
+    /// The work that is left for all of them.
     pub(crate) work: f64,
     /// The real time at which a search is abandoned, because work does not count computation.
     pub(crate) deadline: Option<Instant>,
@@ -60,7 +67,7 @@ impl Budget {
             && is_repeatable(run)
             && !has_sockets
             && run.stats.ops.invoked > 0
-            && 2.0 * work_of_one_round(run) <= self.work.min(WORK_PER_FAILURE)
+            && WORK_PER_RUN * work_of_one_round(run) <= self.work
     }
 }
 
@@ -78,18 +85,7 @@ pub(crate) fn estimate_search(run: &VerdictDocument) -> f64 {
 /// Estimates the work of the first candidate, which has a single round.
 fn work_of_one_round(run: &VerdictDocument) -> f64 {
     let starts = run.nodes.len() as f64;
-    starts + (work_of(run) - starts) / run.stats.rounds.unwrap_or(1).max(1) as f64
-}
-
-fn work_of(run: &VerdictDocument) -> f64 {
-    let starts: u32 = run.nodes.iter().map(|node| node.starts.max(1)).sum();
-    // A run whose clients pause skips most of its time.
-    let has_pauses = !run.options["max_idle"].is_null();
-    let busy_s = run.stats.virtual_s.filter(|_| !has_pauses);
-    let node_seconds = run.nodes.len() as f64 * busy_s.unwrap_or(0.0);
-    f64::from(starts)
-        + run.stats.messages.all as f64 / MESSAGES_PER_UNIT
-        + node_seconds / NODE_SECONDS_PER_UNIT
+    starts + (Work::of(run).total() - starts) / run.stats.rounds.unwrap_or(1).max(1) as f64
 }
 
 /// Shrinks the failure of `run`, and adds the result to it and to its directory. After an error or
@@ -134,16 +130,20 @@ fn search(
             deadline: budget.deadline,
         },
         work: 0.0,
+        best_work: Work::of(run),
         smallest: None,
         is_stopped: false,
     };
 
-    let limit = budget.work.min(WORK_PER_FAILURE);
-    shrinker.apply(&STEPS, &mut |plan, state| {
-        let may_continue = trials.work < limit;
-        may_continue.then(|| trials.run(plan, state))?
-    });
-    let without_faults = shrinker.test_without_faults(&mut |plan, state| trials.run(plan, state));
+    let limit = (WORK_PER_RUN * trials.best_work.total()).max(MIN_WORK);
+    let limit = limit.min(budget.work);
+    trials.apply(&mut shrinker, &[ShrinkStep::Rounds], limit);
+    if WHOLE_CANDIDATES * trials.best_work.total() > limit {
+        trials.apply(&mut shrinker, &SMALLEST_STEPS, limit);
+    }
+    trials.apply(&mut shrinker, &STEPS, limit);
+    let without_faults =
+        shrinker.test_without_faults(&mut |plan, state| trials.run(plan, state, limit));
     budget.work -= trials.work;
     trials.runner.executor.check_signal()?;
 
@@ -167,27 +167,54 @@ struct Trials<'a> {
     runner: CandidateRunner<'a>,
     /// The work so far.
     work: f64,
+    /// The work of the smallest failing run so far.
+    best_work: Work,
     smallest: Option<VerdictDocument>,
     /// Whether a run failed to start, reached a limit or looped. Further runs may do the same.
     is_stopped: bool,
 }
 
 impl Trials<'_> {
-    fn run(&mut self, plan: &Plan, state: &Shrinker) -> Option<TrialOutcome> {
+    /// Applies `steps`, and skips the candidates that would take the work beyond `limit`.
+    fn apply(&mut self, shrinker: &mut Shrinker, steps: &[ShrinkStep], limit: f64) {
+        shrinker.apply(steps, &mut |plan, state| {
+            let left = limit - self.work - plan.layout.ids.len() as f64;
+            if left <= 0.0 {
+                return None;
+            }
+            // A candidate that passes runs to its end, unlike many that fail.
+            let likely_traffic = WORK_PER_RUN * self.best_work.traffic;
+            if likely_traffic * state.share_kept(plan) > left {
+                return Some(Err(Miss::Skipped));
+            }
+
+            // A smaller plan can cause far more traffic, and must leave work for the others.
+            self.run(plan, state, likely_traffic.clamp(left / 2.0, left))
+        });
+    }
+
+    /// Runs a candidate, and abandons it once its messages amount to the work `max_traffic`.
+    fn run(&mut self, plan: &Plan, state: &Shrinker, max_traffic: f64) -> Option<TrialOutcome> {
         let is_interrupted = self.runner.executor.signal_exit().is_some();
         if self.is_stopped || is_interrupted || self.runner.is_out_of_time() {
             return None;
         }
 
-        let max_operations = state.max_operations();
-        let Ok(run) = self.runner.try_candidate(plan, "shrinking", max_operations) else {
+        let limits = CandidateLimits {
+            operations: state.max_operations(),
+            messages: Some(Work::messages_in(max_traffic)),
+        };
+        let Ok(run) = self.runner.try_candidate(plan, "shrinking", limits) else {
             self.is_stopped = true;
             return None;
         };
-        self.work += work_of(&run.verdict);
-        self.is_stopped = !is_repeatable(&run.verdict);
+        let work = Work::of(&run.verdict);
+        tracing::debug!(work = work.total(), "ran a candidate");
+        self.work += work.total();
+        self.is_stopped = run.outcome != Err(Miss::Skipped) && !is_repeatable(&run.verdict);
 
         if Path::new(&run.verdict.run_dir) == self.runner.dirs.best {
+            self.best_work = work;
             self.smallest = Some(run.verdict);
         }
         Some(run.outcome)

@@ -10,7 +10,7 @@ use results::run_dir::{SHRUNK_SUFFIX, outermost_run};
 use results::{Exit, RunDir, VerdictDocument};
 use sandbox::lookup;
 
-use super::candidates::{CandidateRunner, OutputDirs, now};
+use super::candidates::{CandidateLimits, CandidateRunner, OutputDirs, now};
 use super::report::to_json;
 use super::{Miss, Shrinker, Target};
 use crate::driver::virtual_time::Probes;
@@ -62,7 +62,7 @@ pub(crate) fn shrink(
         target,
     };
 
-    let original = runner.try_candidate(&recorded.plan, "original run", usize::MAX)?;
+    let original = runner.try_candidate(&recorded.plan, "original run", CandidateLimits::NONE)?;
     // Leave time for the run that verifies the result.
     runner.deadline = started_at.checked_add(limits.timeout.saturating_sub(started_at.elapsed()));
     if runner.is_out_of_time() {
@@ -190,7 +190,11 @@ fn search(
             "attempt {} (smallest so far: {size})",
             state.run_count() + 1
         );
-        let result = runner.try_candidate(candidate, &label, state.max_operations());
+        let limits = CandidateLimits {
+            operations: state.max_operations(),
+            ..CandidateLimits::NONE
+        };
+        let result = runner.try_candidate(candidate, &label, limits);
         match result.map(|run| run.outcome) {
             Ok(Err(Miss::Undecided)) if runner.is_out_of_time() => None,
             Ok(Err(_)) if runner.executor.signal_exit().is_some() => None,
@@ -214,7 +218,7 @@ fn confirm(runner: &mut CandidateRunner<'_>, shrinker: &mut Shrinker) -> Result<
     let deadline = runner.deadline.take();
     let mut fatal_error = None;
     let is_confirmed = shrinker.restore_recovery(&mut |plan, _| {
-        let run = runner.try_candidate(plan, "full recovery", usize::MAX);
+        let run = runner.try_candidate(plan, "full recovery", CandidateLimits::NONE);
         Some(run.map_err(|error| fatal_error = Some(error)).ok()?.outcome)
     });
     if let Some(error) = fatal_error {
@@ -222,7 +226,7 @@ fn confirm(runner: &mut CandidateRunner<'_>, shrinker: &mut Shrinker) -> Result<
     }
     if !is_confirmed {
         runner.executor.check_signal()?;
-        runner.try_candidate(shrinker.best(), "original run", usize::MAX)?;
+        runner.try_candidate(shrinker.best(), "original run", CandidateLimits::NONE)?;
     }
     runner.deadline = deadline;
     Ok(is_confirmed)

@@ -30,6 +30,8 @@ pub enum ShrinkStep {
     FairSchedule,
     /// Keeps only the operations of the anomaly.
     Witness,
+    /// Keeps only the first operation of one function, if the anomaly has none.
+    SingleOperation,
     /// Removes the operations after the last one of the anomaly.
     Prefix,
     /// Keeps only the first few operations, or the last few, whose loss no later one can repair.
@@ -66,6 +68,7 @@ impl ShrinkStep {
             Self::Nodes => "nodes",
             Self::FairSchedule | Self::Switches => "thread switches",
             Self::Witness
+            | Self::SingleOperation
             | Self::Prefix
             | Self::Ends
             | Self::Keys
@@ -89,6 +92,7 @@ impl ShrinkStep {
             Self::Nodes => size.nodes.to_string(),
             Self::TimeLimit => size.format_time_limit(),
             Self::Witness
+            | Self::SingleOperation
             | Self::Prefix
             | Self::Ends
             | Self::Keys
@@ -151,6 +155,7 @@ impl ShrinkStep {
                 fails(&Plan::with_fair_schedule);
             }
             Self::Witness => keep_only(&trace.select(|op| op.is_witness), trace, fails),
+            Self::SingleOperation => keep_single_operation(trace, fails),
             Self::Prefix => keep_only(&trace.up_to_witness(), trace, fails),
             Self::Ends => keep_one_end(plan, trace, fails),
             Self::Keys => keep_only(&trace.select(|op| op.has_witness_key), trace, fails),
@@ -226,6 +231,21 @@ fn keep_suspects(plan: &Plan, trace: &RunTrace, fails: TryEdit<'_>) {
             return;
         }
         count *= 2;
+    }
+}
+
+/// Tries the first operation of each function alone.
+fn keep_single_operation(trace: &RunTrace, fails: TryEdit<'_>) {
+    if trace.operations.len() < 2 || trace.operations.iter().any(|op| op.is_witness) {
+        return;
+    }
+
+    let mut functions = BTreeSet::new();
+    for op in &trace.operations {
+        let is_first = functions.insert(&op.f);
+        if is_first && fails(&|plan| plan.with_operations(&[op.id])) {
+            return;
+        }
     }
 }
 
