@@ -2,6 +2,7 @@
 //!
 //! Each module imports only from those listed before it.
 //!
+//! - [`json`]: serialization of any document.
 //! - [`quote`]: truncation and escaping of untrusted text.
 //! - `message_body`: the compact form of a message.
 //! - [`untrusted`]: access to directories that someone else has filled.
@@ -23,6 +24,7 @@
 pub mod campaign;
 pub mod document;
 pub mod exit;
+pub mod json;
 mod message_body;
 pub mod outcome;
 pub mod progress;

@@ -9,6 +9,7 @@ use crate::document::{
     ClassDocument, GradeDocument, ItemCause, ItemResult, Record, Submission, VerdictDocument,
 };
 use crate::exit::Exit;
+use crate::json;
 use crate::run_dir::names::REPLACED_DIR;
 pub use crate::run_dir::names::{
     CLASS_FILE, EXPORT_DIR, GRADE_FILE, STAFF_REPORT_FILE, SUBMISSIONS_DIR, UPLOAD_SUFFIX,
@@ -67,15 +68,12 @@ impl CommandOutcome {
     ///
     /// Fails if serialization fails.
     pub fn to_json(&self) -> serde_json::Result<String> {
-        let json = match &self.document {
-            ResultDocument::Run(run) => serde_json::to_string_pretty(run.as_ref())?,
-            ResultDocument::Grade(grade) => serde_json::to_string_pretty(grade)?,
-            ResultDocument::Class(class) => serde_json::to_string_pretty(class)?,
-            ResultDocument::Campaign(campaign, _) => {
-                serde_json::to_string_pretty(campaign.as_ref())?
-            }
-        };
-        Ok(json + "\n")
+        match &self.document {
+            ResultDocument::Run(run) => json::to_text(run.as_ref()),
+            ResultDocument::Grade(grade) => json::to_text(grade),
+            ResultDocument::Class(class) => json::to_text(class),
+            ResultDocument::Campaign(campaign, _) => json::to_text(campaign.as_ref()),
+        }
     }
 
     /// Loads the result in the directory `path`. If `path` is a file, uses its parent directory.

@@ -54,9 +54,7 @@ fn format_schema(mut schema: Schema, id: &str) -> String {
     if let Some(field) = schema.pointer_mut("/properties/schema") {
         field["const"] = Value::from(id);
     }
-    let mut text = serde_json::to_string_pretty(&schema).expect("schemas are serializable");
-    text.push('\n');
-    text
+    crate::json::to_text(&schema).expect("schemas are serializable")
 }
 
 #[cfg(test)]

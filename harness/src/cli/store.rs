@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use checker::formatting::pluralize;
 use clap::{ArgGroup, Args};
+use results::Exit;
 use results::campaign::MANIFEST_FILE;
 use results::quote::escape_and_truncate_middle;
 use results::run_dir::{
@@ -11,7 +12,6 @@ use results::run_dir::{
     remove_tree,
 };
 use results::store::{self, IndexedRun, RetentionPolicy, RunFilter, StoreEntry};
-use results::{Exit, render};
 use serde_json::json;
 use workloads::options::duration::{DurationError, Seconds};
 use workloads::random::Seed;
@@ -202,9 +202,9 @@ pub(crate) fn list(args: &RunFilters, output: &Output) -> Result<Exit, FatalErro
     }
 
     let text = match args.format {
-        Format::Json => {
-            render::to_json(&json!({"schema": "splitbrain/runs/1", "count": count, "runs": runs}))?
-        }
+        Format::Json => results::json::to_text(
+            &json!({"schema": "splitbrain/runs/1", "count": count, "runs": runs}),
+        )?,
         Format::Human => runs
             .iter()
             .map(|run| format_run(run, output.width))

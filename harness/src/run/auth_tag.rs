@@ -61,7 +61,7 @@ impl TaggedJson {
 
     /// Returns the form in which `document` will be stored.
     pub(crate) fn from_document(document: &impl Serialize) -> Self {
-        Self::parse(&serde_json::to_string(document).unwrap_or_default())
+        Self::parse(&results::json::to_line(document).unwrap_or_default())
     }
 
     /// Computes the tag of a plan, which has the text of its workload or scenario. A relative path

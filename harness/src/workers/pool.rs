@@ -164,7 +164,7 @@ impl WorkerPool {
             command.process_group(0);
         }
 
-        let input = serde_json::to_vec(&job)?;
+        let input = results::json::to_line(&job)?.into_bytes();
         let child = command.spawn()?;
         worker.pid = child.id().map(|pid| Pid::from_raw(pid.cast_signed()));
         Ok((child, input))

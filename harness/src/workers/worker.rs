@@ -56,7 +56,7 @@ pub(super) enum WorkerMessage<T: Task> {
 
 impl<T: Task> WorkerMessage<T> {
     fn send(&self) -> io::Result<()> {
-        let line = serde_json::to_string(self)? + "\n";
+        let line = results::json::to_line(self)? + "\n";
         Stream::Stdout.print_ci_commands(&line)
     }
 }

@@ -31,7 +31,7 @@ const LAYERS: &[(&str, &str)] = &[
     ),
     (
         "results",
-        "quote message_body untrusted seed exit document run_dir campaign schema outcome \
+        "json quote message_body untrusted seed exit document run_dir campaign schema outcome \
          progress store writing timeline trace render",
     ),
     (

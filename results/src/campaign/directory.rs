@@ -246,7 +246,9 @@ fn read_runs(path: &Path, records: &mut Records) -> io::Result<()> {
 }
 
 fn to_json_line(record: &RunRecord) -> Vec<u8> {
-    let mut line = serde_json::to_vec(record).expect("records are serializable");
+    let mut line = crate::json::to_line(record)
+        .expect("records are serializable")
+        .into_bytes();
     line.push(b'\n');
     line
 }

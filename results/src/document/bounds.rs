@@ -4,6 +4,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use crate::json;
+
 /// The size of a result, as JSON, up to which all of its texts stay whole.
 const MAX_BYTES: usize = 64 << 10;
 /// The limits on each text of a larger result, in bytes. The first that suffices applies.
@@ -19,10 +21,10 @@ const VALUE_FIELDS: [&str; 2] = ["element", "key"];
 #[must_use]
 pub fn with_bounded_texts<T: Serialize + DeserializeOwned>(mut result: T) -> T {
     for limit in TEXT_LIMITS {
-        if serde_json::to_vec(&result).is_ok_and(|json| json.len() <= MAX_BYTES) {
+        if json::to_line(&result).is_ok_and(|line| line.len() <= MAX_BYTES) {
             break;
         }
-        let Ok(mut value) = serde_json::to_value(&result) else {
+        let Ok(mut value) = json::to_value(&result) else {
             break;
         };
         shorten_all(&mut value, limit);

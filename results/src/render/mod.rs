@@ -12,7 +12,6 @@ mod blocks;
 mod comparison;
 mod export;
 mod html;
-mod json;
 mod messages;
 mod terminal;
 
@@ -24,7 +23,6 @@ pub use html::{
     class_page, comparison_page, history_page, run_page, running_campaign_page, running_class_page,
     staff_grade_page, student_grade_page,
 };
-pub use json::{multi_run_to_json, run_to_json, to_json};
 pub use quick_junit::SerializeError;
 pub use terminal::style::Style;
 pub use terminal::text::wrap_to_terminal;

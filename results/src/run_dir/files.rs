@@ -129,15 +129,14 @@ fn resolve_subdir_path(result_dir: &Path, name: &Path) -> Result<PathBuf, RunDir
 
 /// Atomically writes `document` to `path` as pretty-printed JSON.
 pub fn write_json(path: &Path, document: &impl Serialize) -> Result<(), RunDirError> {
-    write_serialized(path, serde_json::to_string_pretty(document))
+    write_serialized(path, crate::json::to_text(document))
 }
 
 /// Implements the part of [`write_json`] that does not depend on the type of the document.
 fn write_serialized(path: &Path, json: serde_json::Result<String>) -> Result<(), RunDirError> {
-    let mut text = json
+    let text = json
         .map_err(io::Error::from)
         .map_err(RunDirError::write(path))?;
-    text.push('\n');
     write_atomically(path, text.as_bytes())
 }
 

@@ -204,7 +204,7 @@ fn insert_source(db: &Connection, source: &Source) -> Result<()> {
         .execute(params![source.path, source.stamp])?;
 
     if let Some(batch) = &source.batch
-        && let Ok(json) = serde_json::to_string(batch)
+        && let Ok(json) = crate::json::to_line(batch)
     {
         db.execute("INSERT INTO batches VALUES (?1, ?2)", [&source.path, &json])?;
     }

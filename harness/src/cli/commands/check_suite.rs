@@ -175,7 +175,7 @@ pub(crate) fn run(
     document.exhaustive = !args.fail_fast && args.variant.is_empty();
 
     let text = match args.format {
-        Format::Json => render::to_json(&document)?,
+        Format::Json => results::json::to_text(&document)?,
         Format::Human => render::suite_check_report(&document, output.style()),
     };
     output.print(&text)?;

@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
+use results::Exit;
 use results::document::ClassDocument;
 use results::outcome::{CommandOutcome, ResultDocument};
-use results::{Exit, render};
 use serde_json::json;
 use workloads::suite::Suite;
 
@@ -128,9 +128,9 @@ fn print_plan(
     output: &Output,
 ) -> Result<Exit, FatalError> {
     let text = match format {
-        Format::Json => {
-            render::to_json(&json!({"schema": "splitbrain/class-plan/1", "submissions": plans}))?
-        }
+        Format::Json => results::json::to_text(
+            &json!({"schema": "splitbrain/class-plan/1", "submissions": plans}),
+        )?,
         Format::Human => {
             let rows: Vec<_> = plans.iter().map(SubmissionPlan::to_row).collect();
             output.render_table(&["submission", "program", "build", "command"], &rows)

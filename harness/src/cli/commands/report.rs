@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use results::outcome::{CommandOutcome, ResultDocument};
-use results::render::{self, ReportComparison};
+use results::render::ReportComparison;
 use results::run_dir::{REPORT_FILE, RunDirError};
 use results::writing::Export;
 use results::{Exit, RunDir, store};
@@ -152,7 +152,7 @@ fn compare(
 ) -> Result<Exit, FatalError> {
     let comparison = ReportComparison::new(before, after);
     let text = match format {
-        Format::Json => render::to_json(&comparison)?,
+        Format::Json => results::json::to_text(&comparison)?,
         Format::Human => comparison.to_text(output.style()),
     };
     output.print(&text)?;

@@ -319,7 +319,7 @@ fn print_table(
         publish_run(worst, &reports.without_junit(), args, output, settings)?;
     }
     match args.program.format {
-        Format::Json => output.print(&render::multi_run_to_json(tests)?)?,
+        Format::Json => output.print(&results::json::to_text(tests)?)?,
         Format::Human => output.print(&format!(
             "\n{}",
             render::multi_run_report(tests, output.style())
@@ -335,7 +335,7 @@ fn print_summary(
     output: &Output,
 ) -> Result<(), FatalError> {
     if args.program.format == Format::Json {
-        return output.print(&render::multi_run_to_json(tests)?);
+        return output.print(&results::json::to_text(tests)?);
     }
 
     let done = tests.runs.len();
@@ -359,7 +359,7 @@ fn print_run(
     match args.program.format {
         // With several runs, a single JSON document is printed at the end.
         Format::Json if args.seeds > 1 => {}
-        Format::Json => output.print(&render::run_to_json(verdict)?)?,
+        Format::Json => output.print(&results::json::to_text(verdict)?)?,
         Format::Human => {
             let mut report = output.render_run_report(verdict);
             let (points, max_points) = Score::total(&verdict.checks);

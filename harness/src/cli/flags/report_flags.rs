@@ -229,7 +229,7 @@ impl ReportFlags {
         let Some(file) = &self.events else {
             return Ok(());
         };
-        let mut line = serde_json::to_value(payload)?;
+        let mut line = results::json::to_value(payload)?;
         line["event"] = kind.into();
         append_event(file, &format!("{line}\n"))
     }

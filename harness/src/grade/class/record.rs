@@ -32,7 +32,7 @@ pub(super) fn grants_tag(record: &Record, settings: &Settings) -> Option<String>
     let flags = GRANT_FLAGS.map(|name| record.flags.get(name));
     let overrides = Vec::from_iter(granting_overrides(record));
     let dir = std::env::current_dir().ok()?;
-    let grants = serde_json::to_string(&(dir.to_string_lossy(), flags, overrides)).ok()?;
+    let grants = results::json::to_line(&(dir.to_string_lossy(), flags, overrides)).ok()?;
     command_tag(&grants, settings)
 }
 

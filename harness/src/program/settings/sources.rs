@@ -116,7 +116,7 @@ impl Sources {
     /// Saves all later runs of this command, which must be seeds of one test, from finding `fact`.
     pub(crate) fn share(&self, fact: ProjectFact, value: &impl Serialize) {
         // JSON cannot hold a path that is not UTF-8.
-        if let Ok(json) = serde_json::to_string(value) {
+        if let Ok(json) = results::json::to_line(value) {
             self.lock().project.insert(fact, json);
         }
     }

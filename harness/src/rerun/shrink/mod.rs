@@ -285,8 +285,8 @@ impl Shrinker {
 }
 
 fn plan_hash(plan: &Plan) -> [u8; 32] {
-    let text = serde_json::to_vec(plan).expect("plans are serializable");
-    *blake3::hash(&text).as_bytes()
+    let text = results::json::to_line(plan).expect("plans are serializable");
+    *blake3::hash(text.as_bytes()).as_bytes()
 }
 
 #[cfg(test)]

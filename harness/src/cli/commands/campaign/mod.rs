@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 
 use checker::formatting::pluralize;
 use clap::Args;
+use results::Exit;
 use results::campaign::{Cell, Manifest, Shard, default_seed};
-use results::{Exit, render};
 use serde_json::{Value, json};
 use workloads::campaign::{AcceptedFinding, Campaign, PlannedRun, ProgramSpec};
 use workloads::loader::FileLoader;
@@ -369,7 +369,7 @@ fn print_runs(
             "plan_hash": manifest.plan_hash,
             "runs": runs,
         });
-        return output.print(&render::to_json(&document)?);
+        return output.print(&results::json::to_text(&document)?);
     }
 
     let more = if manifest.is_timed {

@@ -92,7 +92,7 @@ fn check_run(args: &CheckArgs, output: &Output, settings: &Settings) -> Result<E
     let verdict = recheck(&recorded, verdict, settings)?;
     match args.format {
         Format::Human => output.print(&output.render_run_report(&verdict))?,
-        Format::Json => output.print(&results::render::run_to_json(&verdict)?)?,
+        Format::Json => output.print(&results::json::to_text(&verdict)?)?,
     }
     Ok(Exit::from_verdict(verdict.verdict))
 }
@@ -150,7 +150,7 @@ fn check_file(args: &CheckArgs, output: &Output, settings: &Settings) -> Result<
     let shows_levels = args.all_levels || (args.level().is_some() && !report.level.is_isolation());
     match args.format {
         Format::Human => output.print(&output.render_history_report(&document, shows_levels))?,
-        Format::Json => output.print(&results::render::to_json(&document)?)?,
+        Format::Json => output.print(&results::json::to_text(&document)?)?,
     }
     Ok(exit_code(&document))
 }
