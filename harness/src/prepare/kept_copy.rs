@@ -3,6 +3,7 @@
 //! A submission is built and run outside of the results. They get an archive of it, in which no
 //! test runner finds a test, and no link or name can trouble a tool that uploads them.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -13,8 +14,7 @@ use flate2::write::GzEncoder;
 use results::document::WORKSPACE_NAME;
 use results::run_dir::walk_tree;
 use results::run_dir::{
-    PROGRAMS_ARCHIVE, PROGRAMS_DIR, REMOVED_FILE, disk_usage, open_regular_file, remove_tree,
-    trim_to_size,
+    PROGRAMS_ARCHIVE, PROGRAMS_DIR, disk_usage, omit_to_size, open_regular_file,
 };
 use results::untrusted::UntrustedDir;
 use sandbox::lookup;
@@ -32,36 +32,44 @@ pub(crate) fn workspace_dir(settings: &Settings) -> Option<PathBuf> {
     Some(settings.worker.as_ref()?.cache_dir.join(WORKSPACE_NAME))
 }
 
-/// Saves the logs of the builds and the copy in `workspace` to `results_dir`. A copy that exceeds
-/// `max_bytes` loses its largest files.
-pub(crate) fn save(workspace: &Path, results_dir: &Path, max_bytes: u64) -> io::Result<()> {
+/// Saves the logs of the builds and the copy in `workspace` to `results_dir`, without the `omitted`
+/// paths. If the rest exceeds `max_bytes`, its largest files are omitted too.
+pub(crate) fn save(
+    workspace: &Path,
+    omitted: &[PathBuf],
+    results_dir: &Path,
+    max_bytes: u64,
+) -> io::Result<()> {
+    let workspace = workspace.canonicalize()?;
     let copy = workspace.join(PROGRAMS_DIR);
-    for path in list_dir(workspace)? {
+    let mut others = list_dir(&workspace)?;
+    others.retain(|path| *path != copy);
+    for path in &others {
         if let Some(name) = path.file_name()
             && path.extension() == Some("log".as_ref())
         {
-            fs::copy(&path, results_dir.join(name))?;
-        }
-        if path != copy {
-            remove_tree(&path)?;
+            fs::copy(path, results_dir.join(name))?;
         }
     }
 
-    if disk_usage(&copy) > max_bytes {
+    others.extend_from_slice(omitted);
+    let omitted_bytes = omitted.iter().map(|path| disk_usage(path)).sum();
+    if disk_usage(&copy).saturating_sub(omitted_bytes) > max_bytes {
         // It cannot be complete, so it must leave room for the evidence.
-        trim_to_size(workspace, &[], max_bytes / 2);
-        let mut list = File::options()
-            .create(true)
-            .append(true)
-            .open(results_dir.join(REMOVED_FILE))?;
-        io::copy(&mut File::open(workspace.join(REMOVED_FILE))?, &mut list)?;
+        let excess = omit_to_size(&workspace, &others, max_bytes / 2, results_dir)?;
+        others.extend(excess);
     }
+    let others = BTreeSet::from_iter(others);
 
     let source = UntrustedDir::open(&copy)?;
     let file = File::create(results_dir.join(PROGRAMS_ARCHIVE))?;
     let mut archive = tar::Builder::new(GzEncoder::new(file, Compression::fast()));
     // The submission can make its own files unreadable, which spoils only its replays.
-    for entry in walk_tree(&copy).min_depth(1).into_iter().flatten() {
+    let entries = walk_tree(&copy).min_depth(1).into_iter();
+    for entry in entries
+        .filter_entry(|entry| !others.contains(entry.path()))
+        .flatten()
+    {
         let name = entry.path().strip_prefix(&copy);
         let name = name.expect("the walk stays below its root");
         append(&mut archive, &source, name, &entry)?;

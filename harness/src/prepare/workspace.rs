@@ -5,6 +5,7 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use results::document::WORKSPACE_NAME;
 use results::run_dir::{PROGRAMS_DIR, remove_tree};
 use sandbox::lookup;
 use workloads::language::Language;
@@ -47,23 +48,19 @@ pub struct Workspace {
 
 impl Drop for Workspace {
     fn drop(&mut self) {
-        self.remove_dir(SCRATCH_DIR);
-    }
-}
-
-impl Workspace {
-    /// Removes the results of [`Self::build`].
-    pub fn remove_build_output(&self) {
-        self.remove_dir(OUTPUT_DIR);
-    }
-
-    fn remove_dir(&self, name: &str) {
         // A build may have replaced a parent directory with a link.
-        let dir = self.root.join(name);
+        let dir = self.root.join(SCRATCH_DIR);
         if dir.canonicalize().is_ok_and(|real_path| real_path == dir) {
             // Files that cannot be deleted only waste space.
             let _ = remove_tree(&dir);
         }
+    }
+}
+
+impl Workspace {
+    /// Returns the directory with the results of [`Self::build`].
+    pub(crate) fn output_dir(&self) -> PathBuf {
+        self.root.join(OUTPUT_DIR)
     }
 
     /// Copies or unpacks `uploads` below `dir`.
@@ -120,8 +117,37 @@ impl Workspace {
         expected_dirs: &[String],
         settings: &Settings,
     ) -> Result<Self, PrepareError> {
+        let lock = CacheEntry::lock;
+        Self::open_entry(lock, uploads, options, expected_dirs, settings).await
+    }
+
+    /// Like [`Self::open_cached`], for the worker that grades one student of a class. The workspace
+    /// has a fixed name, and replaces that of the student's earlier files.
+    pub(crate) async fn open_for_student(
+        uploads: &[Upload],
+        options: &BuildOptions,
+        expected_dirs: &[String],
+        settings: &Settings,
+    ) -> Result<Self, PrepareError> {
+        Self::open_entry(
+            |key, settings| CacheEntry::lock_in_place(WORKSPACE_NAME, key, settings),
+            uploads,
+            options,
+            expected_dirs,
+            settings,
+        )
+        .await
+    }
+
+    async fn open_entry(
+        lock: fn(&str, &Settings) -> io::Result<CacheEntry>,
+        uploads: &[Upload],
+        options: &BuildOptions,
+        expected_dirs: &[String],
+        settings: &Settings,
+    ) -> Result<Self, PrepareError> {
         let key = cache_key(uploads, options, expected_dirs, settings);
-        let entry = CacheEntry::lock(&key, settings).map_err(write_error)?;
+        let entry = lock(&key, settings).map_err(write_error)?;
 
         let cached_root = entry.load_or_clear().map_err(write_error)?;
         let is_cached = cached_root.is_some();

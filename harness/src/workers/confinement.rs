@@ -2,7 +2,6 @@
 //! disk space. The worker applies the limits of single runs. These hold even if it fails to.
 
 use std::cell::LazyCell;
-use std::fs;
 use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
@@ -11,7 +10,7 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
-use results::run_dir::{remove_tree, tree_entries};
+use results::run_dir::tree_entries;
 
 use super::cgroup::Cgroup;
 use super::headroom::Headroom;
@@ -20,7 +19,7 @@ use crate::os;
 use crate::os::configure_pre_exec;
 use crate::prepare::build::{GoCaches, private_cache};
 use crate::prepare::check_program;
-use crate::program::cache::CacheGuard;
+use crate::program::cache::{self, CacheGuard};
 use crate::program::fingerprint::binary_hash;
 use crate::program::sandbox_policy::{Trust, WorkerAccess, host_user};
 use crate::program::settings::WorkerSettings;
@@ -76,8 +75,8 @@ pub(super) struct Confinement {
     pub(super) has_lacked_space: bool,
     exceeded: Option<WorkerLimit>,
     cgroup: Option<Cgroup>,
-    /// The cache of built programs, if it ends with the worker.
-    temporary_cache: Option<PathBuf>,
+    /// Whether the worker grades a student of a class.
+    is_in_class: bool,
     /// The settings of the worker, which keep its user reserved.
     settings: Settings,
     _dirs: WorkerDirs,
@@ -93,9 +92,9 @@ struct WorkerDirs {
 
 impl Drop for Confinement {
     fn drop(&mut self) {
-        if let Some(cache) = &self.temporary_cache {
-            // Files that cannot be deleted only waste space.
-            let _ = remove_tree(cache);
+        // The builds of all students together could fill the disk before the command ends.
+        if self.is_in_class {
+            cache::trim();
         }
         // The tracer has created logs as this user, who is about to be another submission.
         if let Some(user) = host_user::id(&self.settings) {
@@ -158,8 +157,7 @@ impl Confinement {
             has_lacked_space: false,
             exceeded: None,
             cgroup,
-            // A class would otherwise leave the builds of all its students.
-            temporary_cache: (!access.uploads.is_empty()).then(|| worker.cache_dir.clone()),
+            is_in_class: !access.uploads.is_empty(),
             settings: settings.clone(),
             _dirs: dirs,
         })
@@ -309,17 +307,14 @@ fn worker_settings(dirs: &WorkerDirs, settings: &Settings) -> WorkerSettings {
     }
 }
 
-/// Returns the cache of a worker. That of a student in a class starts empty, and is not shared.
+/// Returns the cache of a worker. That of a student in a class belongs to the student's results.
 fn worker_cache(access: &WorkerAccess) -> io::Result<(PathBuf, CacheGuard)> {
     if access.uploads.is_empty() {
         return private_cache(&access.readable);
     }
 
     let results_dirs = access.writable.iter().map(std::path::absolute);
-    let (dir, guard) = private_cache(&results_dirs.collect::<io::Result<Vec<_>>>()?)?;
-    remove_tree(&dir)?;
-    fs::create_dir(&dir)?;
-    Ok((dir, guard))
+    private_cache(&results_dirs.collect::<io::Result<Vec<_>>>()?)
 }
 
 /// Returns the resident memory of a worker and all of its descendants.
@@ -334,6 +329,8 @@ fn total_resident_bytes(worker: Pid, processes: &ProcessTable) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     #[test]

@@ -3,7 +3,7 @@
 use support::require;
 
 use super::course;
-use super::homework::{ECHO, GRADE, SUITE, add_hostile_build, assert_scores, set_up, use_judge};
+use super::homework::{ECHO, GRADE, SUITE, add_hostile_build, assert_scores, set_up};
 
 #[test]
 fn long_response_does_not_fill_the_results() {
@@ -35,20 +35,6 @@ fn long_paths_do_not_stop_a_merge() {
     );
     assert_scores(&env, &merge, &[Some(10); 3]);
     env.assert_succeeds("ls m*/submissions/zed/grade.json");
-}
-
-#[test]
-fn builds_of_a_class_do_not_stay_in_the_cache() {
-    let env = require!(set_up());
-    use_judge(&env, "build = ['touch', 'junk']", "test -f junk");
-
-    assert_scores(
-        &env,
-        &format!("XDG_CACHE_HOME=$PWD/cache {GRADE}"),
-        &[Some(10), Some(0)],
-    );
-
-    assert_eq!(env.stdout("find cache -name junk"), "");
 }
 
 #[test]

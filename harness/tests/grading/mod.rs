@@ -11,6 +11,8 @@ mod gradebook;
 pub(crate) mod homework;
 #[cfg(target_os = "linux")]
 mod isolation;
+#[cfg(target_os = "linux")]
+mod kept_builds;
 mod kept_runs;
 mod names;
 mod one_path;

@@ -69,7 +69,7 @@ pub(crate) use own_files::{RUN_FILES, list, remove_if_empty};
 pub use remove::{make_writable, remove_tree};
 pub(crate) use stored::locate_grade;
 pub use stored::{START_DIR, read_verdict, replay_command, write_verdict};
-pub use trim::{remove_and_list, trim_to_size};
+pub use trim::{omit_to_size, remove_and_list, trim_to_size};
 pub use usage::{SizeError, check_size, disk_usage, tree_entries};
 pub(crate) use validate::validate_history_line;
 pub use walk::walk_tree;

@@ -1,7 +1,7 @@
 //! Shrinks a directory tree to a size limit. Symbolic links are not followed.
 
 use std::fs;
-use std::io::Write;
+use std::io::{self, Write};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -29,16 +29,37 @@ struct Entry {
 /// The entries of each directory share its space by max-min fairness. The largest files therefore
 /// go first, and a folder of many small files cannot displace its neighbors.
 pub fn trim_to_size(dir: &Path, keep: &[PathBuf], max_bytes: u64) {
+    remove_entries(dir, find_excess(dir, keep, max_bytes));
+}
+
+/// Returns the paths that [`trim_to_size`] would delete, for a copy that omits them. Lists them in
+/// `list_dir/removed.txt`.
+///
+/// # Errors
+///
+/// Fails if the list cannot be written.
+pub fn omit_to_size(
+    dir: &Path,
+    keep: &[PathBuf],
+    max_bytes: u64,
+    list_dir: &Path,
+) -> io::Result<Vec<PathBuf>> {
+    let mut excess = find_excess(dir, keep, max_bytes);
+    append_to_list(list_dir, dir, &mut excess)?;
+    Ok(excess.into_iter().map(|entry| entry.path).collect())
+}
+
+fn find_excess(dir: &Path, keep: &[PathBuf], max_bytes: u64) -> Vec<Entry> {
     let mut entries = Vec::new();
     for path in list(dir).unwrap_or_default() {
         if !path.ends_with(REMOVED_FILE) && !keep.contains(&path) {
             entries.push(measure(path, keep, 0));
         }
     }
+
     let mut excess = Vec::new();
     share_space(entries, max_bytes, &mut excess);
-
-    remove_entries(dir, excess);
+    excess
 }
 
 /// Deletes those of `paths` that exist, and lists them in `dir/removed.txt`.
@@ -62,11 +83,8 @@ fn remove_entries(dir: &Path, excess: Vec<Entry>) {
         }
     }
 
-    removed.sort_by_key(|entry| std::cmp::Reverse(entry.bytes));
-    if !removed.is_empty() {
-        // Best effort, because the disk may be full.
-        let _ = append_to_list(dir, &removed);
-    }
+    // Best effort, because the disk may be full.
+    let _ = append_to_list(dir, dir, &mut removed);
 }
 
 fn list(dir: &Path) -> Option<Vec<PathBuf>> {
@@ -128,11 +146,17 @@ fn share_space(mut entries: Vec<Entry>, max_bytes: u64, excess: &mut Vec<Entry>)
     used
 }
 
-fn append_to_list(dir: &Path, removed: &[Entry]) -> std::io::Result<()> {
+/// Lists the largest of the entries that were `removed` from `dir`.
+fn append_to_list(list_dir: &Path, dir: &Path, removed: &mut [Entry]) -> io::Result<()> {
+    if removed.is_empty() {
+        return Ok(());
+    }
+
+    removed.sort_by_key(|entry| std::cmp::Reverse(entry.bytes));
     let mut list = fs::File::options()
         .create(true)
         .append(true)
-        .open(dir.join(REMOVED_FILE))?;
+        .open(list_dir.join(REMOVED_FILE))?;
     for entry in removed.iter().take(MAX_LISTED) {
         let name = entry
             .path

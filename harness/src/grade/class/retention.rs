@@ -33,11 +33,11 @@ pub(super) fn limit_while_grading(dir: &Path, items: &[ItemResult]) {
     shrink(dir, items, &[], fair_share(dir).min(MAX_RESULT_BYTES));
 }
 
-/// Saves the submission and the reports, and reduces the files to their final size. The score
-/// depends on neither, so errors are ignored.
-pub(super) fn finish(dir: &Path, grade: &GradeDocument, settings: &Settings) {
+/// Saves the submission without its `omitted` paths and the reports, and reduces the files to their
+/// final size. The score depends on neither, so errors are ignored.
+pub(super) fn finish(dir: &Path, grade: &GradeDocument, omitted: &[PathBuf], settings: &Settings) {
     if let Some(workspace) = kept_copy::workspace_dir(settings) {
-        let _ = kept_copy::save(&workspace, dir, MAX_KEPT_BYTES);
+        let _ = kept_copy::save(&workspace, omitted, dir, MAX_KEPT_BYTES);
     }
     shrink(dir, &grade.items, &[], fair_share(dir));
     let _ = save_failure_reports(grade, settings);

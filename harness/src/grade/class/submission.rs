@@ -13,7 +13,7 @@ use super::roster::RosterEntry;
 use crate::grade::SuiteSource;
 use crate::grade::layout::SubmissionLayout;
 use crate::grade::worker::{GradeTask, Prepared, Project, Subject};
-use crate::prepare::{PrepareError, Workspace, kept_copy};
+use crate::prepare::{PrepareError, Workspace};
 use crate::program::Settings;
 use crate::supervisor::cancellation::RunLimits;
 
@@ -39,9 +39,9 @@ impl Subject for ClassSubmission {
     ) -> Result<Prepared, PrepareError> {
         let Self { entry, layout } = &task.subject;
         let options = &entry.options;
-        let dir = kept_copy::workspace_dir(settings).expect("this is a worker");
-        let workspace = Workspace::stage(&entry.uploads, &dir, &layout.expected, settings)?;
-        workspace.run_custom_build(options).await?;
+        let workspace =
+            Workspace::open_for_student(&entry.uploads, options, &layout.expected, settings)
+                .await?;
 
         let project = Project {
             workspace,
@@ -80,16 +80,15 @@ impl Subject for ClassSubmission {
         prepared: Option<Prepared>,
         settings: &Settings,
     ) -> GradeDocument {
-        if let Some(workspace) = prepared.and_then(|prepared| prepared.workspace)
-            && self.entry.options.build.is_none()
-        {
-            workspace.remove_build_output();
-        }
+        // A replay builds the program again, unless that needs the teacher's command.
+        let workspace = prepared.and_then(|prepared| prepared.workspace);
+        let output_dir = workspace.as_ref().map(Workspace::output_dir);
+        let omitted = output_dir.filter(|_| self.entry.options.build.is_none());
 
         grade.bin = vec![self.entry.label()];
-        // The command names the copy, which ends with this worker.
+        // The command names the copy, which is only a cache.
         grade.replay.clear();
-        retention::finish(dir, &grade, settings);
+        retention::finish(dir, &grade, omitted.as_slice(), settings);
         grade
     }
 }

@@ -25,6 +25,8 @@ use crate::program::sandbox_policy::user_cache;
 
 /// The file that marks an entry as complete. It holds the summary of its build.
 const SUMMARY_FILE: &str = "summary.json";
+/// The file with the fingerprint of an entry that is not named after it.
+const FINGERPRINT_FILE: &str = "fingerprint";
 
 /// An entry of the cache, which other processes cannot use until this value is dropped.
 ///
@@ -34,6 +36,8 @@ const SUMMARY_FILE: &str = "summary.json";
 pub(crate) struct CacheEntry {
     /// The directory of the entry, which may not exist yet.
     pub(crate) dir: PathBuf,
+    /// The fingerprint that it stands for, unless its name implies that.
+    fingerprint: Option<String>,
     _lock: File,
 }
 
@@ -57,6 +61,23 @@ impl CacheEntry {
         }
     }
 
+    /// Locks the entry `name`, and clears it unless it is up to date for `fingerprint`. Nothing may
+    /// use such an entry without the lock.
+    pub(crate) fn lock_in_place(
+        name: &str,
+        fingerprint: &str,
+        settings: &Settings,
+    ) -> io::Result<Self> {
+        let mut entry = Self::lock_named(name, settings)?;
+        let stored = fs::read_to_string(entry.dir.join(FINGERPRINT_FILE)).unwrap_or_default();
+        if stored != fingerprint || !read_files::find_changes(&entry.dir).is_empty() {
+            remove_tree(&entry.dir)?;
+        }
+
+        entry.fingerprint = Some(fingerprint.to_owned());
+        Ok(entry)
+    }
+
     fn lock_named(name: &str, settings: &Settings) -> io::Result<Self> {
         let dir = match (&settings.worker, settings.host_user()) {
             (Some(worker), _) => worker.cache_dir.join(name),
@@ -67,7 +88,11 @@ impl CacheEntry {
         let lock = File::create(dir.with_added_extension(BUILD_LOCK_EXTENSION))?;
         // Some file systems do not support locks.
         let _ = lock.lock();
-        Ok(Self { dir, _lock: lock })
+        Ok(Self {
+            dir,
+            fingerprint: None,
+            _lock: lock,
+        })
     }
 
     /// Returns the summary of the entry if it is complete. Otherwise the caller must build it, so
@@ -99,6 +124,9 @@ impl CacheEntry {
 
     /// Marks the entry as complete.
     pub(crate) fn save(&self, summary: &impl Serialize) -> io::Result<()> {
+        if let Some(fingerprint) = &self.fingerprint {
+            fs::write(self.dir.join(FINGERPRINT_FILE), fingerprint)?;
+        }
         write_json(&self.dir.join(SUMMARY_FILE), summary).map_err(|error| {
             // Grading recognizes a full disk by the kind.
             let kind = match &error {

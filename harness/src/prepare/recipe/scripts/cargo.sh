@@ -10,7 +10,9 @@ mkdir -p "$SCRATCH" && echo "$PWD" >"$SCRATCH/package"
 export CARGO_BUILD_RUSTFLAGS="$CARGO_BUILD_RUSTFLAGS --cap-lints warn"
 export CARGO_BUILD_WARNINGS=allow
 
+# Further optimization would nearly double the time of a build, and spare a run very little.
 cargo build --quiet --release --bin="$NAME" --message-format=json-render-diagnostics \
+    --config profile.release.opt-level=1 --config 'profile.release.lto="off"' \
     --config profile.release.debug=true --config 'profile.release.package."*".debug=false' \
     >"$OUT/messages" || exit
 
