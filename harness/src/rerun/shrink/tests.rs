@@ -177,11 +177,11 @@ fn summaries_list_every_reduction() {
         ));
     }
     insta::assert_snapshot!(text, @"
-    500 operations, 15 faults, 5 nodes, 20 s to 2 operations, 1 fault, 2 nodes, 3.523 s in 60 runs
+    500 operations, 15 faults, 5 nodes, 20 s to 2 operations, 1 fault, 2 nodes, 3.523 s in 62 runs
     faults: 15 > 1, 9 runs
     nodes: 5 > 2, 4 runs
     thread switches: 0 > fair schedule, 1 runs
-    operations: 500 > 2, 30 runs
+    operations: 500 > 2, 32 runs
     network: 20 ms exponential, 5% lost > default, 1 runs
     time: 20 s > 3.523 s, 14 runs
     fault duration: 26.632 s > 0.001 s, 1 runs
@@ -203,7 +203,7 @@ fn unconditional_failure_shrinks_in_few_runs() {
         smallest.to_string(),
         @"no operations, no faults, 1 node, 0.01 s"
     );
-    assert_eq!(shrinker.run_count(), 6);
+    assert_eq!(shrinker.run_count(), 7);
 }
 
 /// Shrinks a simulated run of a buggy reference node under several simultaneous faults.

@@ -1,5 +1,6 @@
 //! Checks that failure explanations are accurate and that reports are short.
 
+mod shrink_budget;
 mod small_runs;
 
 use serde_json::Value;
