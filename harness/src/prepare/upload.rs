@@ -16,7 +16,7 @@ use super::language::is_typescript;
 use super::nesting::has_document_name;
 use super::stage::Quota;
 use crate::program::Settings;
-use crate::program::files::{classify_by_path, classify_walked};
+use crate::program::files::{classify_by_path, classify_walked, is_package_dir};
 use crate::program::fingerprint::{Fingerprint, ReadBudget, Selection, hash_file};
 
 /// Maximum total size of a submission's files, after unpacking.
@@ -157,11 +157,19 @@ pub fn decode_name(name: &OsStr) -> String {
 /// Walks `root` in sorted order, including `root` itself. Skips clutter and the results of tests,
 /// and does not follow symbolic links.
 pub(super) fn walk(root: &Path) -> impl Iterator<Item = Result<DirEntry, walkdir::Error>> {
+    walk_where(root, |_| true)
+}
+
+/// Like [`walk`], but also skips the entries that are not wanted.
+fn walk_where(
+    root: &Path,
+    is_wanted: fn(&DirEntry) -> bool,
+) -> impl Iterator<Item = Result<DirEntry, walkdir::Error>> {
     walk_tree(root)
         .follow_root_links(false)
         .sort_by_file_name()
         .into_iter()
-        .filter_entry(|entry| classify_walked(entry).is_submitted())
+        .filter_entry(move |entry| is_wanted(entry) && classify_walked(entry).is_submitted())
         .inspect(move |entry| {
             if let Err(error) = entry
                 && let Some(cause) = error.io_error()
@@ -171,7 +179,7 @@ pub(super) fn walk(root: &Path) -> impl Iterator<Item = Result<DirEntry, walkdir
         })
 }
 
-/// Returns the files below `dir` that a compiler reads.
+/// Returns the files below `dir` that a compiler reads, apart from installed packages.
 pub(crate) fn compiled_sources(dir: &Path) -> impl Iterator<Item = PathBuf> {
     let mut manifests = Vec::<&str>::new();
     for language in Language::all().filter(|language| language.is_compiled()) {
@@ -184,7 +192,7 @@ pub(crate) fn compiled_sources(dir: &Path) -> impl Iterator<Item = PathBuf> {
             || is_typescript(path)
             || manifests.iter().any(|name| path.ends_with(name))
     };
-    walk(dir)
+    walk_where(dir, |entry| !is_package_dir(entry))
         .take(MAX_ENTRIES)
         .flatten()
         .filter(|entry| entry.file_type().is_file())

@@ -4,6 +4,25 @@ use support::{Skip, require};
 
 use super::{assert_verdict, set_up};
 
+/// At the price of the handovers alone, this would take 30,000 rounds.
+const TIMED_THREADS: &str = "import json, queue, threading, time
+requests, replies, stop = queue.Queue(), queue.Queue(), threading.Event()
+def serve():
+    while True:
+        request = requests.get()
+        json.dumps(list(range(20000)))
+        replies.put(request)
+def call():
+    while not stop.is_set():
+        requests.put(1)
+        replies.get()
+threading.Thread(target=serve, daemon=True).start()
+client = threading.Thread(target=call)
+client.start()
+time.sleep(0.25)
+stop.set()
+client.join()";
+
 #[test]
 fn busy_python_tests_meet_their_deadlines() {
     let env = require!(set_up(&[]));
@@ -11,6 +30,21 @@ fn busy_python_tests_meet_their_deadlines() {
         &env,
         "test --seed 1 -- python3 -m unittest test_handover test_work",
         "valid",
+    );
+}
+
+#[test]
+fn threads_that_compute_until_a_timer_ends_do_not_reach_the_cpu_limit() {
+    let env = require!(set_up(&[]));
+    env.write("stress.py", TIMED_THREADS);
+
+    let command = "test --seed 1 --cpu-limit 6 -- python3 stress.py";
+    let run = assert_verdict(&env, command, "valid");
+
+    assert_eq!(run["determinism"], "virtual", "{run:#}");
+    assert!(
+        run.to_string().contains("neared its CPU time limit"),
+        "{run:#}"
     );
 }
 

@@ -110,6 +110,7 @@ impl World {
         fn add_layer(Layer) -> std::io::Result<()>;
         fn copy_up(&std::path::Path) -> std::io::Result<()>;
         fn set_compute_allowance(Duration);
+        fn charge_computation(usize, Duration);
         fn limit_memory(u64);
         fn kill(usize);
         fn lose_power(usize) -> Vec<LostChange>;

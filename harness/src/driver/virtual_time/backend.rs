@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use engine::TimeNs;
@@ -15,6 +16,7 @@ use workloads::event::{ExitStatus, StartError};
 use workloads::scenario::{Layout, ipv6_address};
 
 use super::Probes;
+use super::computation::ComputationMeter;
 use super::wipe::InitialFiles;
 use crate::driver::executor::NodeBackend;
 use crate::driver::{NodeReport, RunSpec, WorkDirs};
@@ -62,6 +64,8 @@ struct Node {
     reported_stdin_full: bool,
     /// Set when the node is killed, so that its events in the current batch are discarded.
     is_muted: bool,
+    /// Present in a run with tests. Under a workload, nodes compute only to respond.
+    computation: Option<ComputationMeter>,
 }
 
 impl Node {
@@ -84,6 +88,11 @@ impl Node {
             exit: None,
             reported_stdin_full: false,
             is_muted: false,
+            computation: spec
+                .plan
+                .layout
+                .is_driven_by_tests()
+                .then(ComputationMeter::default),
         })
     }
 
@@ -200,6 +209,11 @@ impl<'a> VirtualBackend<'a> {
             self.next_checked_node = (node + 1) % self.nodes.len();
             if let Some(reason) = self.check_limits(node) {
                 return Some(reason);
+            }
+            if let Some(meter) = &mut self.nodes[node].computation {
+                let now = Duration::from_nanos(self.world.now_ns());
+                let owed = meter.sample(self.world.cpu_time(node), now, self.limits.max_cpu_time);
+                self.world.charge_computation(node, owed);
             }
         }
         None

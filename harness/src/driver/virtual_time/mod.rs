@@ -6,6 +6,7 @@
 
 mod backend;
 pub(crate) mod capture;
+mod computation;
 pub(crate) mod debugger;
 mod gdb;
 mod stacks;

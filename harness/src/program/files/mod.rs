@@ -98,8 +98,13 @@ pub(crate) fn classify_listed(dir: &Path, entries: &[(OsString, DirEntry)]) -> F
 
 /// Returns whether an entry of a walk is an input other than a directory of installed packages.
 pub(crate) fn is_own_code(entry: &walkdir::DirEntry) -> bool {
+    !is_package_dir(entry) && classify_walked(entry) == FileClass::Input
+}
+
+/// Returns whether an entry of a walk is a directory of installed packages.
+pub(crate) fn is_package_dir(entry: &walkdir::DirEntry) -> bool {
     let name = entry.file_name();
-    name != "node_modules" && name != "site-packages" && classify_walked(entry) == FileClass::Input
+    name == "node_modules" || name == "site-packages"
 }
 
 /// Returns the secrets, the repository and the stored results at the top of `dir`.

@@ -50,7 +50,7 @@ pub(crate) const PATH_ADDRESSES: [u64; 2] = [ADDRESS + 0x2000, ADDRESS + 0x3000]
 pub(crate) const MAPPED_BYTES: u64 = 0x4000;
 
 /// Number of bytes initialized after exec, which include the code.
-pub(crate) const INIT_BYTES: usize = 0xa00;
+pub(crate) const INIT_BYTES: usize = 0xb00;
 /// Offset of the machine code within the page.
 pub(crate) const CODE_OFFSET: usize = 0x200;
 

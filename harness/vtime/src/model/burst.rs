@@ -37,6 +37,8 @@ pub(crate) struct Burst {
     /// The number of times that clock reads have used up the lookahead since any other call
     /// trapped.
     pub(crate) clock_slices: u64,
+    /// The number of those slices since the process last allocated memory.
+    pub(crate) idle_slices: u64,
     /// The time that has passed since the other threads of the process last got a turn.
     pub(crate) held_ns: TimeNs,
     charged_calls: u64,
@@ -66,6 +68,11 @@ impl Burst {
     /// Returns whether the thread has spent a whole time slice on nothing but clock reads.
     pub(crate) fn is_in_clock_loop(&self) -> bool {
         self.clock_slices > 1
+    }
+
+    /// Returns whether the thread has done so without allocating, and thus is likely to be waiting.
+    pub(crate) fn is_waiting_in_clock_loop(&self) -> bool {
+        self.clock_slices.min(self.idle_slices) > 1
     }
 
     /// Records a lookup of `path`, and returns whether it counts as an empty poll.

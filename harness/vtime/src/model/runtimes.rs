@@ -9,6 +9,16 @@ use crate::debuggee::Runtime;
 /// and the thread that updates it. The second limits JIT compilation to the cheap C1 compiler.
 const JVM_OPTIONS: &[&str] = &["-XX:-UsePerfData", "-XX:TieredStopAtLevel=1"];
 
+/// A blocked goroutine gives up its processor, so further ones would only add idle threads.
+pub(crate) const GO_DEFAULTS: &[(&str, &str)] = &[("GOMAXPROCS", "1")];
+
+/// A thread of .NET's pool yields about a hundred times before it sleeps, which never pays on one
+/// CPU. The threads for a debugger wait in calls that the tracer has to poll.
+pub(crate) const DOTNET_DEFAULTS: &[(&str, &str)] = &[
+    ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0"),
+    ("DOTNET_EnableDiagnostics", "0"),
+];
+
 /// Returns the arguments to prepend for `program`, given its `NAME=value` entries. The user's
 /// arguments come later and take precedence.
 pub(crate) fn extra_arguments(program: &Path, env: &[Vec<u8>]) -> Vec<Vec<u8>> {
@@ -71,12 +81,19 @@ pub(crate) fn prepend_python_path(env: &mut Vec<Vec<u8>>, dir: &[u8]) {
     env.push(variable);
 }
 
-/// Gives Go's scheduler one processor, unless the `NAME=value` entries have a choice of their own.
-/// A blocked goroutine gives up its processor, so further ones would only add idle threads.
-pub(crate) fn limit_go_processors(env: &mut Vec<Vec<u8>>) {
-    if !env.iter().any(|entry| entry.starts_with(b"GOMAXPROCS=")) {
-        env.push("GOMAXPROCS=1".into());
+/// Adds those of the `defaults` to the `NAME=value` entries that they have no value for.
+pub(crate) fn add_defaults(env: &mut Vec<Vec<u8>>, defaults: &[(&str, &str)]) {
+    for (name, value) in defaults {
+        let prefix = format!("{name}=");
+        if !env.iter().any(|entry| entry.starts_with(prefix.as_bytes())) {
+            env.push(format!("{prefix}{value}").into());
+        }
     }
+}
+
+/// Returns whether `program` is the host of .NET, or an application's own copy of it.
+pub(crate) fn is_dotnet_host(program: &Path) -> bool {
+    program.ends_with("dotnet") || program.with_added_extension("runtimeconfig.json").exists()
 }
 
 /// Returns whether `program` is the executable of a Node.js installation.
@@ -88,6 +105,17 @@ fn is_installed_nodejs(program: &Path) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn defaults_give_way_to_the_programs_own_values() {
+        let mut env = vec!["DOTNET_EnableDiagnostics=1".into()];
+        add_defaults(&mut env, DOTNET_DEFAULTS);
+        let expected = [
+            "DOTNET_EnableDiagnostics=1",
+            "DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0",
+        ];
+        assert_eq!(env, expected.map(str::as_bytes));
+    }
 
     #[test]
     fn adds_arguments_only_for_java() {

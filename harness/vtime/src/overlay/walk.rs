@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
 
 use super::{Intent, Overlay, Usage};
@@ -53,6 +53,10 @@ impl Overlay {
     /// Prepares the files on the real, absolute `path` for a call. Returns the path that the kernel
     /// must get instead, if any. Makes no system call for a path outside the layers.
     pub(crate) fn resolve(&mut self, path: &Path, usage: Usage) -> io::Result<Option<PathBuf>> {
+        if !self.may_touch_layer(path) {
+            return Ok(None);
+        }
+
         let mut walk = Walk {
             dir: PathBuf::new(),
             rest: VecDeque::new(),
@@ -81,6 +85,18 @@ impl Overlay {
             }
         }
         Ok(walk.replacement)
+    }
+
+    /// Returns `false` if a walk would neither enter a layer nor end above one.
+    fn may_touch_layer(&self, path: &Path) -> bool {
+        let mut layers = self.trees.iter().map(|tree| &tree.layer);
+        path.components().any(|name| name == Component::ParentDir)
+            || self.is_writable(path)
+            || layers.any(|layer| {
+                path.starts_with(&layer.path)
+                    || path.starts_with(&layer.lower)
+                    || layer.path.starts_with(path)
+            })
     }
 
     /// Handles `..`, and returns whether the walk continues.

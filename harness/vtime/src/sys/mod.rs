@@ -2,6 +2,7 @@
 //! `arch`.
 
 pub(crate) mod affinity;
+pub(crate) mod executable;
 pub(crate) mod fd;
 pub(crate) mod ipc;
 pub(crate) mod launch;

@@ -150,7 +150,10 @@ impl World {
             && !self.is_exploring()
             && executables::is_go_program(self.thread(id).tid)
         {
-            runtimes::limit_go_processors(&mut stack.env);
+            runtimes::add_defaults(&mut stack.env, runtimes::GO_DEFAULTS);
+        }
+        if runtimes::is_dotnet_host(&program) {
+            runtimes::add_defaults(&mut stack.env, runtimes::DOTNET_DEFAULTS);
         }
         self.files.record_opened_file(program);
     }

@@ -37,6 +37,7 @@ impl World {
     pub(super) fn on_clock_slice(&mut self, id: ThreadId) {
         let burst = &mut self.thread_mut(id).burst;
         burst.clock_slices += 1;
+        burst.idle_slices += 1;
         if !burst.is_in_clock_loop() {
             return;
         }

@@ -385,6 +385,7 @@ impl World {
         self.thread_process(id).heap_counter.is_some()
             && thread.registers.syscall_number() == libc::SYS_clock_gettime
             && thread.burst.held_ns < GO_SLICE_NS
+            && !thread.burst.is_waiting_in_clock_loop()
             && !thread.must_yield
     }
 

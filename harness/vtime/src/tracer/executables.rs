@@ -15,6 +15,7 @@ use crate::image::go_heap::HeapCounterSite;
 use crate::image::page::RANDOM_U32;
 use crate::image::pclntab::source_lines;
 use crate::model::footprint::{ENTRY_BYTES, Footprint};
+use crate::sys::executable::map_executable;
 use crate::sys::trace::{Tid, poke};
 
 /// The mangled name of C++'s `std::random_device`, which libstdc++ implements with the CPU's random
@@ -49,14 +50,14 @@ enum RandomDevice {
 }
 
 impl RandomDevice {
-    /// Examines the executable at `path`, which has `size` bytes.
-    fn scan(path: &str, size: u64) -> Self {
+    /// Examines the executable of `tid`, which is at `path` and has `size` bytes.
+    fn scan(tid: Tid, path: &str, size: u64) -> Self {
         if let Some(import) = find_import(path) {
             return Self::Imported(import);
         }
 
         if size <= MAX_SCAN_BYTES
-            && let Ok(bytes) = fs::read(path)
+            && let Ok(bytes) = map_executable(tid)
             && contains_random_device(&bytes)
         {
             Self::Embedded
@@ -105,7 +106,7 @@ impl ExecutableCache {
         if let Some(&known) = self.heap_counters.get(&key) {
             return Ok(known);
         }
-        let site = HeapCounterSite::find(&fs::read(path)?);
+        let site = HeapCounterSite::find(&map_executable(tid)?);
         self.heap_counters.insert(key, site);
         Ok(site)
     }
@@ -123,7 +124,7 @@ impl ExecutableCache {
         let usage = self
             .random_devices
             .entry(key)
-            .or_insert_with(|| RandomDevice::scan(&path, metadata.len()));
+            .or_insert_with(|| RandomDevice::scan(tid, &path, metadata.len()));
         match usage {
             RandomDevice::Unused => true,
             RandomDevice::Imported(import) => import.bind_to_clock_page(tid, entry),
@@ -185,7 +186,7 @@ pub(super) fn find_go_lines(tid: Tid, addresses: &[u64]) -> Option<Vec<String>> 
     if !is_go_program(tid) || fs::metadata(&path).ok()?.len() > MAX_GO_BYTES {
         return None;
     }
-    source_lines(&fs::read(path).ok()?, addresses)
+    source_lines(&map_executable(tid).ok()?, addresses)
 }
 
 /// Returns whether the executable of this process has the section `name`, or `None` if it is not a

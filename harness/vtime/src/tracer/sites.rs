@@ -4,8 +4,10 @@
 use super::state::ThreadId;
 use super::{World, go_runtime};
 use crate::arch;
+use crate::arch::page::ADDRESS;
 use crate::arch::sites::{self, SYSCALL_END_OFFSET};
 use crate::command::SchedulingPolicy;
+use crate::image::page::MAPPED_BYTES;
 use crate::image::sites::{TRAMPOLINE_AREA_BYTES, TRAMPOLINE_BYTES};
 use crate::memory::TraceeMemory;
 use crate::sys::trace;
@@ -23,6 +25,12 @@ pub(super) fn maybe_patch_call_site(world: &mut World, id: ThreadId) {
         return;
     }
 
+    // The page's own calls are those that it cannot handle.
+    let return_address = registers.instruction_pointer();
+    if (ADDRESS..ADDRESS + MAPPED_BYTES).contains(&return_address) {
+        return;
+    }
+
     let is_fair = matches!(world.settings.schedule, SchedulingPolicy::Fair);
     let process = world.thread_process_mut(id);
     if !sites::PATCHABLE_SYSCALLS.contains(&call) || !is_fair || process.page.is_none() {
@@ -33,7 +41,6 @@ pub(super) fn maybe_patch_call_site(world: &mut World, id: ThreadId) {
         return;
     }
 
-    let return_address = registers.instruction_pointer();
     let is_new_site = process.sites.seen.insert(return_address);
     if is_new_site && !world.tasks.is_vfork_child(id) {
         let site_address = return_address.wrapping_sub(SYSCALL_END_OFFSET);

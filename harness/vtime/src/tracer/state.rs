@@ -441,6 +441,8 @@ pub(crate) struct Node {
     pub(crate) directory: PathBuf,
     /// CPU time spent without system calls and not yet reported, in ticks of 10 ms.
     pub(crate) compute_ticks: u64,
+    /// The time that its threads have yet to pay. See `World::charge_computation`.
+    pub(crate) unpaid_ns: TimeNs,
     /// Whether the caller is waiting for the node's output. See `World::set_awaited`.
     pub(crate) is_awaited: bool,
     /// Files that the node wrote outside its directory. Some may have been deleted since.

@@ -1,5 +1,7 @@
 //! The global virtual clock, per-process local time, and timer expiration.
 
+use std::time::Duration;
+
 use super::state::{ProcessId, ThreadId, TimerKey};
 use super::syscalls::{changes, complete_requests, fd_probe, injected_io};
 use super::{World, go_runtime};
@@ -146,7 +148,11 @@ impl World {
     /// Charges a busy process for work with this price, and for its allocations. Call this only at
     /// stops that are the same in every run. Returns the cost.
     pub(super) fn charge_load(&mut self, id: ThreadId, price_ns: TimeNs) -> TimeNs {
-        let total_ns = price_ns + go_runtime::sample_allocations(self, id);
+        let allocation_ns = go_runtime::sample_allocations(self, id);
+        if allocation_ns > 0 {
+            self.thread_mut(id).burst.idle_slices = 0;
+        }
+        let total_ns = price_ns + allocation_ns;
         let cost_ns = self.thread_process_mut(id).load.charge(total_ns);
         self.charge_time(id, cost_ns);
         cost_ns
@@ -154,10 +160,30 @@ impl World {
 
     /// Charges a busy process for a thread that blocks.
     pub(super) fn charge_wait(&mut self, id: ThreadId, price_ns: TimeNs) {
-        let cost_ns = self.charge_load(id, price_ns);
+        let cost_ns = self.charge_load(id, price_ns) + self.pay_for_computation(id);
         if cost_ns > 0 {
             self.try_hold_process(id);
         }
+    }
+
+    /// Lets the threads of a node pay `time` in small parts as they block, in place of any earlier
+    /// debt. The time is measured on the host, so a run in which they do is not exact.
+    pub fn charge_computation(&mut self, node: usize, time: Duration) {
+        self.nodes[node].unpaid_ns = time.as_nanos() as TimeNs;
+    }
+
+    /// Charges the next part of the node's debt, and returns it.
+    fn pay_for_computation(&mut self, id: ThreadId) -> TimeNs {
+        let node = self.node_index(id);
+        let part_ns = self.nodes[node].unpaid_ns.min(self.settings.lookahead_ns);
+        if part_ns > 0 {
+            self.nodes[node].unpaid_ns -= part_ns;
+            self.charge_time(id, part_ns);
+            let reason = "kept computing until it neared its CPU time limit (--cpu-limit), and was \
+                          then charged a time that varies between runs";
+            self.diagnostics.record_nondeterminism(Some(node), reason);
+        }
+        part_ns
     }
 
     /// Keeps all threads of a process where they are until the global clock has caught up with it.

@@ -125,3 +125,14 @@ fn timers_cause_one_wake_up_each() {
         assert!(slices < 190, "{schedule:?}: {slices} slices");
     }
 }
+
+#[test]
+fn thread_that_only_reads_the_clock_gives_way_before_its_slice_ends() {
+    let program = require!(Program::compile_go("goroutines"));
+    let commands = ["yield"; 5];
+
+    let measured = measure(&program, &Settings::default(), &commands, 100 * NS_PER_MS);
+
+    let slowest_ns = measured.latencies_ns.iter().max();
+    assert!(slowest_ns < Some(&(5 * NS_PER_MS)), "{measured:?}");
+}

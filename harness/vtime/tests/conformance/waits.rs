@@ -5,7 +5,8 @@ use support::{Skip, require};
 use vtime::{EventKind, Settings};
 
 use crate::run::{
-    MAX_DURATION_NS, Program, assert_conforms, expected_stdout, run_twice, run_until, start_world,
+    MAX_DURATION_NS, Program, assert_conforms, collect_output, expected_stdout, run_twice,
+    run_until, start_world,
 };
 
 #[test]
@@ -47,6 +48,22 @@ fn bytewise_writes_cause_few_traps() {
         _ => None,
     });
     assert_eq!(write_sizes.sum::<usize>(), 10_000);
+    let stops = world.stats().traps;
+    assert!(stops < 200, "{stops} stops");
+}
+
+#[test]
+fn clock_reads_without_the_vdso_cause_few_traps() {
+    require!(Skip::unless(
+        std::env::consts::ARCH == "x86_64",
+        "it needs x86-64"
+    ));
+    let program = require!(Program::compile("raw_clock"));
+    let mut world = start_world(&Settings::default(), &[program.command(&[])]);
+    let mut events = Vec::new();
+    run_until(&mut world, &mut events, MAX_DURATION_NS);
+
+    assert_eq!(collect_output(&world, events).stdout(0), "0\n");
     let stops = world.stats().traps;
     assert!(stops < 200, "{stops} stops");
 }

@@ -56,6 +56,7 @@
 _start:
 
 # clock_gettime(edi: clock, rsi: timespec)                                  at 0x00
+clock_gettime:
     cmp edi, 11
     ja 1f
     cmp edi, 2
@@ -159,6 +160,7 @@ free_call:
 .set FCNTL, 72
 .set GETTID, 186
 .set FUTEX, 202
+.set CLOCK_GETTIME, 228
 .set CLOCK_NANOSLEEP, 230
 .set EPOLL_WAIT, 232
 .set PSELECT6, 270
@@ -232,8 +234,24 @@ free_call:
     when SCHED_YIELD, yield
     when NANOSLEEP, sleep
     when FUTEX, futex
+    when CLOCK_GETTIME, clock
 trap:
     jmp [r11]
+
+# clock_gettime, by a program that does not use the vDSO
+clock:
+    enter
+    push rdi
+    push rdx
+    push r8
+    push r9
+    call clock_gettime
+    pop r9
+    pop r8
+    pop rdx
+    pop rdi
+    leave_it
+    jmp [r11 + 8]
 
 # futex(rdi: address, esi: operation, edx: count): if the slot is open, records a wake-up of one
 # waiter, which the tracer performs at the next stop.

@@ -7,7 +7,7 @@
 _start:
 make:   .quad 0                         # address of the `syscall`                  at 0x00
 made:   .quad 0                         # address of the next instruction           at 0x08
-        .skip 9, 0x90                   # displaced instructions                    at 0x10
+        .skip 24, 0x90                  # displaced instructions                    at 0x10
     lea r11, [rip + make]
     mov ecx, ANSWER
     jmp rcx

@@ -10,6 +10,9 @@
 //!              +-- mov eax, 39 --+- page -+
 //! ```
 
+use iced_x86::{Decoder, DecoderOptions, Mnemonic, OpKind};
+use memchr::memmem;
+
 use super::SYSCALL_INSTRUCTION;
 use crate::arch::SitePatch;
 
@@ -18,13 +21,13 @@ use crate::arch::SitePatch;
 const TRAMPOLINE_AREAS: [u64; 3] = [0x24000, 0x5555_5000_0000, 0x7fff_f900_0000];
 
 /// The number of bytes inspected at a site, including two bytes after the `syscall` instruction.
-pub(crate) const SITE_BYTES: usize = 15;
+pub(crate) const SITE_BYTES: usize = SYSCALL_OFFSET + 4;
 
 /// The offset of the end of the `syscall` instruction within a site.
-pub(crate) const SYSCALL_END_OFFSET: u64 = 13;
+pub(crate) const SYSCALL_END_OFFSET: u64 = SYSCALL_OFFSET as u64 + 2;
 
-/// The offset of the `syscall` instruction within a site.
-const SYSCALL_OFFSET: usize = 11;
+/// The offset of the `syscall` instruction within a site. A trampoline has room for as much code.
+const SYSCALL_OFFSET: usize = 24;
 
 /// The length of the jump to a trampoline.
 const JUMP_BYTES: usize = 5;
@@ -32,7 +35,7 @@ const JUMP_BYTES: usize = 5;
 /// `mov eax, NUMBER`.
 const MOV_EAX: u8 = 0xb8;
 
-/// `mov edi, [rsp + ..]`, which may appear between `mov eax` and `syscall`.
+/// `mov edi, [rsp + ..]`, which loads the descriptor in libc's `read`.
 const MOV_EDI: [u8; 3] = [0x8b, 0x7c, 0x24];
 
 /// `xor eax, eax`, for `read`, whose number is 0.
@@ -73,6 +76,7 @@ pub(crate) const PATCHABLE_SYSCALLS: &[i64] = &[
     libc::SYS_nanosleep,
     libc::SYS_clock_nanosleep,
     libc::SYS_futex,
+    libc::SYS_clock_gettime,
 ];
 
 /// Builds the patch for a site that contains `bytes`, with its trampoline at `trampoline_address`.
@@ -143,14 +147,17 @@ fn encode_instruction(opcode: u8, operand: u32) -> [u8; 5] {
 fn replaceable_len(call: i64, before: &[u8]) -> Option<usize> {
     let number = u32::try_from(call).ok()?;
     let mov_number = encode_instruction(MOV_EAX, number);
-    let (earlier, last_four) = before.split_at(SYSCALL_OFFSET - 4);
 
     if before.ends_with(&mov_number) {
         Some(mov_number.len())
+    } else if let Some(start) = memmem::rfind(before, &mov_number)
+        // The number of `read` is 0, so its bytes could well be the end of another instruction.
+        && call != libc::SYS_read
+        && only_loads_registers(&before[start..])
+    {
+        Some(before.len() - start)
     } else if before.ends_with(&MOV_R9) {
         Some(MOV_R9.len())
-    } else if earlier.ends_with(&mov_number) && last_four.starts_with(&MOV_EDI) {
-        Some(mov_number.len() + last_four.len())
     } else if before.ends_with(&GO_MOV_ARGS) {
         Some(GO_MOV_ARGS.len())
     } else if call == libc::SYS_read
@@ -163,14 +170,24 @@ fn replaceable_len(call: i64, before: &[u8]) -> Option<usize> {
     }
 }
 
-/// Returns whether `before` is libc's single-threaded fast path for `read`, whose instructions are
+/// Returns whether `code` consists of whole instructions that load a register, and do the same at
+/// any address. The jump overwrites only the first, so other code may jump to the later ones.
+fn only_loads_registers(code: &[u8]) -> bool {
+    let mut instructions = Decoder::new(64, code, DecoderOptions::NONE).into_iter();
+    instructions.all(|instruction| {
+        matches!(instruction.mnemonic(), Mnemonic::Mov | Mnemonic::Lea)
+            && instruction.op0_kind() == OpKind::Register
+            && !instruction.is_ip_rel_memory_operand()
+    })
+}
+
+/// Returns whether `before` ends with libc's single-threaded fast path for `read`, whose instructions are
 /// too short to replace with a jump to a trampoline. `build_patch` instead makes the `je` in it
 /// unconditional.
 fn is_single_threaded_fast_path(before: &[u8]) -> bool {
     let zero_and_jump = [0, JE_SHORT];
-    before.starts_with(&CMP_BYTE)
-        && before[6..].starts_with(&zero_and_jump)
-        && before.ends_with(&XOR_EAX)
+    let code = &before[SYSCALL_OFFSET - 11..];
+    code.starts_with(&CMP_BYTE) && code[6..].starts_with(&zero_and_jump) && code.ends_with(&XOR_EAX)
 }
 
 /// Returns the trampoline area for a site, or `None` if no area is within jump range.

@@ -21,6 +21,7 @@ use crate::image::sync_sites::{SyncSites, Unexplorable};
 use crate::memory::TraceeMemory;
 use crate::model::runtimes;
 use crate::switch::{Actor, SwitchPoint};
+use crate::sys::executable::map_executable;
 use crate::sys::trace::{self, Tid};
 use crate::tracer::instrumentation::{Breakpoints, Instrumentation, Waiter};
 use crate::tracer::state::ThreadId;
@@ -68,8 +69,8 @@ impl SiteCache {
             return Ok(Err(Unexplorable::Unreadable));
         }
 
-        let result =
-            SyncSites::find(&fs::read(link)?, path, executables::is_go_program(tid)).map(Rc::new);
+        let result = SyncSites::find(&map_executable(tid)?, path, executables::is_go_program(tid))
+            .map(Rc::new);
         self.searched_bytes += metadata.len();
         self.site_count += result.as_ref().map_or(0, |found| found.sites.len());
         self.entries.insert(key, result.clone());

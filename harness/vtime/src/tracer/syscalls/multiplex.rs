@@ -20,6 +20,7 @@ const MAX_EPOLL_EVENTS: usize = 4096;
 pub(super) fn handle(world: &mut World, call: &Syscall, poll: PollCall) -> SyscallAction {
     if let Some(mask) = poll.signal_mask
         && let Some(blocked) = mask.read(world.thread(call.thread))
+        && may_have_pending_signal(call.tid())
         && pending_signals(call.tid()) & !blocked != 0
     {
         // An unblocked signal is pending, so the kernel runs its handler and returns at once.

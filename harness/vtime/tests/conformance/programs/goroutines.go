@@ -21,6 +21,14 @@ func handle(command string) {
 		}
 	case "collect":
 		runtime.GC()
+	case "yield":
+		// With a second processor, the other goroutine runs only if this thread gives way.
+		runtime.GOMAXPROCS(2)
+		var done int32
+		go atomic.StoreInt32(&done, 1)
+		for atomic.LoadInt32(&done) == 0 {
+			time.Now()
+		}
 	case "block":
 		// The second goroutine runs only after the monitor has taken this thread's processor.
 		var pipe [2]int

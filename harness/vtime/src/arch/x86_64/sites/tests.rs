@@ -13,7 +13,8 @@ fn site_bytes(before: &[u8]) -> [u8; SITE_BYTES] {
 const GETPID: &[u8] = &[0xb8, 39, 0, 0, 0];
 
 fn patch_site(call: i64, before: &[u8]) -> Option<SitePatch> {
-    build_patch(call, 0x1000_0000, site_bytes(before), 0x1000_1000)
+    let site_address = 0x1000_000b - SYSCALL_OFFSET as u64;
+    build_patch(call, site_address, site_bytes(before), 0x1000_1000)
 }
 
 #[test]
@@ -35,6 +36,27 @@ fn patches_site_with_argument_load_after_number() {
     assert_eq!(patch.address, 0x1000_0002);
     assert_eq!(patch.code, [0xe9, 0x09, 0x10, 0, 0, 0x8b, 0x7c, 0x24]);
     assert_eq!(patch.trampoline.expect("a trampoline")[16..25], before);
+}
+
+#[test]
+fn displaces_only_loads_that_work_at_any_address() {
+    let number: &[u8] = &[0xb8, 228, 0, 0, 0];
+    let move_and_lea = [number, &[0x4c, 0x89, 0xe7, 0x48, 0x8d, 0x75, 0xb0]].concat();
+    let patch = patch_site(libc::SYS_clock_gettime, &move_and_lea).expect("a site");
+    assert_eq!(patch.code[5..], move_and_lea[5..8]);
+    assert_eq!(
+        patch.trampoline.expect("a trampoline")[16..28],
+        move_and_lea
+    );
+
+    let store: &[u8] = &[0x48, 0x89, 0x07];
+    let relative_lea = &[0x48, 0x8d, 0x35, 1, 2, 3, 4];
+    let branch = &[0x74, 0x02];
+    let partial_move = &[0x48, 0x89];
+    for code in [store, relative_lea, branch, partial_move] {
+        let patch = patch_site(libc::SYS_clock_gettime, &[number, code].concat());
+        assert_eq!(patch, None, "{code:x?}");
+    }
 }
 
 #[test]
