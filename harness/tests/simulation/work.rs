@@ -4,7 +4,7 @@ use support::{Skip, require};
 
 use super::{assert_verdict, set_up};
 
-/// At the price of the handovers alone, this would take 30,000 rounds.
+/// At the price of the handovers alone, this would take 15,000 rounds.
 const TIMED_THREADS: &str = "import json, queue, threading, time
 requests, replies, stop = queue.Queue(), queue.Queue(), threading.Event()
 def serve():
@@ -19,7 +19,7 @@ def call():
 threading.Thread(target=serve, daemon=True).start()
 client = threading.Thread(target=call)
 client.start()
-time.sleep(0.25)
+time.sleep(0.5)
 stop.set()
 client.join()";
 

@@ -14,6 +14,7 @@ const CHARGED_SHARE: f64 = 0.5;
 #[derive(Debug, Default)]
 pub(super) struct ComputationMeter {
     cpu_time: Duration,
+    /// Includes what the node owed then, so that a payment is not taken for a wait.
     virtual_time: Duration,
 }
 
@@ -28,15 +29,18 @@ impl ComputationMeter {
     ) -> Duration {
         let used = cpu_time.saturating_sub(self.cpu_time);
         let elapsed = virtual_time.saturating_sub(self.virtual_time);
-        *self = Self {
-            cpu_time,
-            virtual_time,
+        let is_free = cpu_time.as_secs_f64() < FREE_SHARE * cpu_limit.as_secs_f64();
+        let owed = if is_free {
+            Duration::ZERO
+        } else {
+            used.mul_f64(CHARGED_SHARE).saturating_sub(elapsed)
         };
 
-        if cpu_time.as_secs_f64() < FREE_SHARE * cpu_limit.as_secs_f64() {
-            return Duration::ZERO;
-        }
-        used.mul_f64(CHARGED_SHARE).saturating_sub(elapsed)
+        *self = Self {
+            cpu_time,
+            virtual_time: virtual_time + owed,
+        };
+        owed
     }
 }
 
@@ -54,6 +58,7 @@ mod tests {
 
         assert_eq!(sample(58, 0), 0, "the limit is far");
         assert_eq!(sample(64, 1), 2);
-        assert_eq!(sample(70, 9), 0, "time passes by itself");
+        assert_eq!(sample(70, 3), 3, "only the debt has been paid");
+        assert_eq!(sample(76, 19), 0, "time passes by itself");
     }
 }

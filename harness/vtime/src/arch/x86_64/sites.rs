@@ -181,9 +181,9 @@ fn only_loads_registers(code: &[u8]) -> bool {
     })
 }
 
-/// Returns whether `before` ends with libc's single-threaded fast path for `read`, whose instructions are
-/// too short to replace with a jump to a trampoline. `build_patch` instead makes the `je` in it
-/// unconditional.
+/// Returns whether `before` ends with libc's single-threaded fast path for `read`, whose
+/// instructions are too short to replace with a jump to a trampoline. `build_patch` instead makes
+/// the `je` in it unconditional.
 fn is_single_threaded_fast_path(before: &[u8]) -> bool {
     let zero_and_jump = [0, JE_SHORT];
     let code = &before[SYSCALL_OFFSET - 11..];
