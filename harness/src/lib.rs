@@ -10,7 +10,7 @@
 //! - `workers`: runs work in this process or in worker processes, and handles signals.
 //! - `error`: the error that ends a command.
 //! - [`run`]: one run, from its plan to its run directory and verdict.
-//! - [`driver`]: connects the engine to nodes, in virtual time, in real time or in process.
+//! - [`driver`]: connects the engine to nodes, in virtual or real time.
 //! - [`prepare`]: finds and builds programs.
 //! - [`supervisor`]: starts, watches and stops processes.
 //! - [`program`]: a program, with its files, its sandbox and the meaning of its output.

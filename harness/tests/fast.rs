@@ -12,6 +12,7 @@ mod docs {
     mod generated;
     mod language_table;
 }
+mod simulator;
 mod suites {
     mod original;
 }

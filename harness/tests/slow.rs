@@ -36,6 +36,7 @@ mod scenarios;
 #[cfg(target_os = "linux")]
 mod security;
 mod simulation;
+mod simulator;
 mod stored;
 mod suites {
     mod basic;

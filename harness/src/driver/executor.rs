@@ -24,8 +24,8 @@ const TASK_STDERR_LINES: usize = 2000;
 
 const MAX_LAST_OUTPUT_CHARS: usize = 280;
 
-/// A backend that runs the nodes, either as processes or as in-process state machines.
-pub(super) trait NodeBackend {
+/// A backend that runs the nodes. Those of the tests run state machines instead of processes.
+pub trait NodeBackend {
     /// The time by which the run's clock advances for each line written to a node.
     const LINE_COST_NS: TimeNs;
 
@@ -92,11 +92,13 @@ pub(super) trait NodeBackend {
 }
 
 /// A run in progress, which connects the engine to a node backend and an event sink.
-pub(super) struct Driver<'a, H> {
-    pub(super) backend: H,
+pub struct Driver<'a, H> {
+    /// The nodes.
+    pub backend: H,
     /// The current time, measured from the start of the run.
-    pub(super) now_ns: TimeNs,
-    pub(super) is_done: bool,
+    pub now_ns: TimeNs,
+    /// Whether the engine has ended the run.
+    pub is_done: bool,
     engine: Engine<'a>,
     files: RunFiles,
     sink: &'a mut dyn FnMut(&Event),
@@ -109,7 +111,7 @@ pub(super) struct Driver<'a, H> {
 
 impl<'a, H: NodeBackend> Driver<'a, H> {
     /// Starts a run. Every event is passed to `sink`.
-    pub(super) fn start(
+    pub fn start(
         engine: Engine<'a>,
         backend: H,
         files: RunFiles,
@@ -137,7 +139,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
     }
 
     /// Returns the engine's next deadline or that of the backend, whichever comes first.
-    pub(super) fn earliest_deadline_ns(&self, backend_ns: Option<TimeNs>) -> Option<TimeNs> {
+    pub fn earliest_deadline_ns(&self, backend_ns: Option<TimeNs>) -> Option<TimeNs> {
         match (self.next_deadline_ns(), backend_ns) {
             (Some(engine_ns), Some(backend_ns)) => Some(engine_ns.min(backend_ns)),
             (engine_ns, backend_ns) => engine_ns.or(backend_ns),
@@ -181,7 +183,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
     }
 
     /// Passes an input to the engine and executes the resulting outputs.
-    pub(super) fn step(&mut self, input: Input<'_>) {
+    pub fn step(&mut self, input: Input<'_>) {
         if let Input::Line(_, line) = input
             && line.starts_with(assertions::BANNER)
         {
@@ -363,7 +365,7 @@ impl<'a, H: NodeBackend> Driver<'a, H> {
     }
 
     /// Checks the finished run, and returns the backend with the result.
-    pub(super) fn finish(mut self) -> (H, EngineOutcome) {
+    pub fn finish(mut self) -> (H, EngineOutcome) {
         for node in 0..self.files.assertions.len() {
             self.collect_reports(node, true);
         }

@@ -68,7 +68,7 @@ pub(super) fn redact_stderr(lines: Vec<String>) -> Vec<String> {
 
 /// The files that a driver reads and writes.
 #[derive(Default)]
-pub(super) struct RunFiles {
+pub struct RunFiles {
     host_dirs: Vec<PathBuf>,
     /// The log of each process's stdout, unless it carries messages.
     pub(super) stdout: Vec<Option<StderrLog>>,

@@ -53,13 +53,12 @@ use engine::{Milestones, Setup};
 use results::VerdictDocument;
 use results::run_dir::{EventWriter, NODES_DIR, RunDirError};
 use serde::{Deserialize, Serialize};
-use workloads::checks::RunReport;
 use workloads::options::{StartDate, UnknownNameError};
 use workloads::random::Seed;
 use workloads::{Event, LoadError, RunOptions, Scenario, resolve_scenario, resolve_workload};
 
 use crate::driver::virtual_time::Probes;
-use crate::driver::{RunSpec, StopHandle, in_process};
+use crate::driver::{RunSpec, StopHandle};
 use crate::prepare::scenario::{InstallError, NOMINAL_DURATION_S, Preparation, StagedFiles};
 use crate::program::sandbox_policy::IsolationError;
 use crate::program::settings::ProjectFact;
@@ -425,52 +424,4 @@ fn install(
     spec.layers = installation.layers;
     spec.setup = installation.setup;
     Ok(installation.staged)
-}
-
-/// The reason why a run cannot be simulated in this process.
-#[derive(Debug, thiserror::Error)]
-pub enum SimulationError {
-    /// The workload is unknown or misconfigured.
-    #[error(transparent)]
-    Workload(#[from] LoadError),
-    /// No valid plan can be generated from the options.
-    #[error(transparent)]
-    Plan(#[from] PlanError),
-    /// The reference node or its bug does not exist.
-    #[error(transparent)]
-    Node(#[from] nodes::BuildNodeError),
-}
-
-/// Runs a reference node in this process under a simulated clock, and checks the history. If `bug`
-/// is given, that bug is injected into the node. No files are written.
-///
-/// # Errors
-///
-/// Fails if the workload, node or bug is unknown, or the options are invalid.
-pub fn simulate(
-    node: &str,
-    bug: Option<&str>,
-    seed: Seed,
-    options: RunOptions,
-    watcher: EventCallback<'_>,
-) -> Result<RunReport, SimulationError> {
-    let bin = vec![node.to_owned()];
-    let plan = Plan::generate(bin, seed, options)?;
-    simulate_plan(&plan, node, bug, watcher)
-}
-
-/// Runs a reference node like `simulate`, but follows an existing plan.
-///
-/// # Errors
-///
-/// Fails if the workload, node or bug is unknown.
-pub fn simulate_plan(
-    plan: &Plan,
-    node: &str,
-    bug: Option<&str>,
-    watcher: EventCallback<'_>,
-) -> Result<RunReport, SimulationError> {
-    let scenario = resolve_scenario(&plan.options)?;
-    let outcome = in_process::run(plan, scenario, node, bug, watcher)?;
-    Ok(outcome.report)
 }

@@ -52,7 +52,7 @@ pub use outbox::SendError;
 use process_cache::ProcessTableCache;
 pub(crate) use process_table::ProcessTable;
 pub(crate) use process_tree::{kill_descendants, kill_strays};
-pub(crate) use stderr_log::StderrLog;
+pub use stderr_log::StderrLog;
 pub(crate) use task::task_output;
 
 /// Owns the processes of all nodes in a run, and kills them when dropped.

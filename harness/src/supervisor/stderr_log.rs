@@ -35,7 +35,7 @@ fn without_jvm_options(bytes: &[u8]) -> Cow<'_, [u8]> {
 }
 
 /// The stderr log of one node. Restarts of the node append to it.
-pub(crate) struct StderrLog {
+pub struct StderrLog {
     file: File,
     /// The output that has not been written yet. Unlike a `BufWriter`, it takes no memory for a
     /// silent node, which every later `fork` would have to map.

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::error::Error;
 
-use harness::run::simulate;
 use serde_json::{Value, json};
 use support::require;
 use support::test_env::TestEnv;
@@ -15,6 +14,7 @@ use workloads::suite::{ItemKind, Suite};
 use workloads::{Event, RunOptions, load_scenario, load_workload, scenario_by_name};
 
 use super::{check_cells, product, set_up};
+use crate::simulator::simulate;
 
 /// The scenarios of all transports, and one without a workload.
 const SCENARIOS: [&str; 4] = ["stdio", "http", "adapter", "task"];

@@ -1,11 +1,11 @@
 //! Tests the `[[request]]` tables of scenarios, in the simulation.
 
 use checker::Verdict;
-use harness::run::simulate;
 use workloads::campaign::Timing;
 use workloads::random::Seed;
 use workloads::{Event, RunOptions, load_scenario};
 
+use crate::simulator::simulate;
 use crate::zoo::trial::overall_verdict;
 
 fn options(workload: &str, tables: &str) -> Result<RunOptions, String> {

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use checker::Verdict;
-use harness::run::simulate;
 use support::{CommandExt, sample};
 use workloads::random::Seed;
 use workloads::scenario::{FaultRequest, ScheduledFault};
 use workloads::suite::{BUILT_IN, ItemKind, Suite, built_in};
 use workloads::{Bug, Requirement, RunOptions, Workload, built_in_workloads};
 
+use crate::simulator::simulate;
 use crate::zoo::trial::trial_options;
 
 /// The maximum number of seeds with which a suite item may try to detect a bug.

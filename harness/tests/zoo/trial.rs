@@ -1,12 +1,13 @@
 //! Runs a buggy or correct reference node in process, with a simulated clock.
 
 use checker::{Level, Verdict};
-use harness::run::simulate;
 use workloads::checks::RunReport;
 use workloads::fault::Fault;
 use workloads::options::{Concurrency, LatencyDist};
 use workloads::random::Seed;
 use workloads::{Bug, RunOptions, workload_by_name};
+
+use crate::simulator::simulate;
 
 /// Returns the bugs that the workload file for `node` lists, except the rare ones.
 pub(crate) fn workload_bugs(node: &str) -> Vec<&'static Bug> {

@@ -1,7 +1,6 @@
 //! Every format of a report marks each operation of the witness, for each bug of the zoo.
 
 use checker::Verdict;
-use harness::run::simulate;
 use nodes::NODES;
 use results::document::{GradeDocument, ItemResult};
 use results::outcome::CommandOutcome;
@@ -12,6 +11,7 @@ use results::{RunDir, VerdictDocument};
 use workloads::Bug;
 use workloads::random::Seed;
 
+use crate::simulator::simulate;
 use crate::zoo::trial::{bug_options, workload_bugs};
 
 /// Simulates a run with `bug`, and returns its verdict with the evidence.

@@ -6,6 +6,7 @@
 
 mod accounts;
 mod bugs;
+mod clients;
 mod kafka_checks;
 mod maelstrom;
 mod raft_membership;
@@ -14,17 +15,18 @@ mod raft_rules;
 mod raft_table;
 mod rounds;
 mod scale;
+mod shrinking;
 mod swarm;
 mod transactions;
 
 use checker::Verdict;
-use harness::run::simulate;
 use nodes::NODES;
 use support::{is_nightly, sample};
 use workloads::checks::RunReport;
 use workloads::fault::Fault;
 use workloads::random::Seed;
 
+use crate::simulator::simulate;
 use crate::zoo::trial::{run_trial, trial_options};
 
 fn unexpected_verdicts(report: &RunReport) -> Vec<String> {

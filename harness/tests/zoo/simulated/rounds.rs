@@ -1,12 +1,12 @@
 //! Runs with rounds, on every workload that requires convergence.
 
 use checker::Verdict;
-use harness::run::simulate;
 use nodes::NODES;
 use support::sample;
 use workloads::random::Seed;
 use workloads::{Event, RunOptions, built_in_workloads};
 
+use crate::simulator::simulate;
 use crate::zoo::trial::{overall_verdict, trial_options};
 
 const ROUNDS: u32 = 6;

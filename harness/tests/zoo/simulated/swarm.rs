@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use checker::Verdict;
 use engine::plan::{Plan, Trigger};
-use harness::run::{simulate, simulate_plan};
 use support::sample;
 use workloads::campaign::{Calibrator, Campaign, MatrixCell, Timing};
 use workloads::checks::RunReport;
@@ -16,6 +15,7 @@ use workloads::suite::{self, ItemKind, Suite};
 use workloads::{Event, RunOptions, scenario_by_name};
 
 use super::unexpected_verdicts;
+use crate::simulator::{simulate, simulate_plan};
 use crate::zoo::trial::{run_trial, workload_bugs};
 
 fn raft_options() -> RunOptions {

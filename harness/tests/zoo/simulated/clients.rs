@@ -3,7 +3,9 @@
 use engine::NS_PER_MS;
 use engine::plan::{OmittedOps, Plan};
 use workloads::random::Seed;
-use workloads::{Event, RunOptions, scenario_by_name};
+use workloads::{Event, RunOptions};
+
+use crate::simulator::simulate_plan;
 
 /// The parts of an invocation that must not depend on other operations.
 #[derive(Debug, Clone, PartialEq)]
@@ -16,10 +18,9 @@ struct InvokedOp {
 
 /// Runs the plan and returns the invocations of its main phase.
 fn main_phase_invocations(plan: &Plan) -> Vec<InvokedOp> {
-    let workload = scenario_by_name("g-counter").expect("a workload");
     let clients = plan.options.client_count();
     let mut invocations = Vec::new();
-    super::run(plan, workload, "g-counter", None, &mut |event| {
+    simulate_plan(plan, "g-counter", None, &mut |event| {
         if let Event::Invoke(op) = event
             && !op.is_final
         {

@@ -5,36 +5,44 @@
 
 mod node_clock;
 mod storage;
-#[cfg(test)]
-mod tests;
 
 use std::collections::{BTreeSet, VecDeque};
+use std::error::Error;
 
 use bytes::Bytes;
 use engine::plan::Plan;
-use engine::{Engine, EngineOutcome, HostLimits, Input, MAX_LINES_PER_VIRTUAL_SECOND, TimeNs};
+use engine::{Engine, HostLimits, Input, MAX_LINES_PER_VIRTUAL_SECOND, TimeNs};
 use hardware::{ClockSkew, LostChange};
+use harness::driver::{Driver, NodeBackend, RunFiles};
 use nodes::{Instance, InstanceConfig, Outputs};
-use workloads::{Event, Scenario};
+use workloads::checks::RunReport;
+use workloads::random::Seed;
+use workloads::{Event, RunOptions, resolve_scenario};
 
-use super::executor::{Driver, NodeBackend};
-use super::spec::RunFiles;
 use node_clock::NodeClock;
 use storage::Storage;
 
-/// Runs a plan with the reference node `node` and checks the result. `bug` names a bug to inject
-/// into the node. Every event is passed to `sink`.
-///
-/// # Errors
-///
-/// Fails if the node or the bug is unknown.
-pub fn run(
+/// Runs the reference node `node` and checks the history. `bug` names a bug to inject into the
+/// node. Every event is passed to `sink`, and no files are written.
+pub(crate) fn simulate(
+    node: &str,
+    bug: Option<&str>,
+    seed: Seed,
+    options: RunOptions,
+    sink: &mut dyn FnMut(&Event),
+) -> Result<RunReport, Box<dyn Error>> {
+    let plan = Plan::generate(vec![node.to_owned()], seed, options)?;
+    simulate_plan(&plan, node, bug, sink)
+}
+
+/// Like [`simulate`], but follows an existing plan.
+pub(crate) fn simulate_plan(
     plan: &Plan,
-    scenario: &Scenario,
     node: &str,
     bug: Option<&str>,
     sink: &mut dyn FnMut(&Event),
-) -> Result<EngineOutcome, nodes::BuildNodeError> {
+) -> Result<RunReport, Box<dyn Error>> {
+    let scenario = resolve_scenario(&plan.options)?;
     // Validate the node and bug names before the run starts.
     nodes::build(node, bug, InstanceConfig::default())?;
     let limits = HostLimits {
@@ -61,13 +69,13 @@ pub fn run(
             Some(QueuedInput::Started(node)) => Input::Started(*node),
             Some(QueuedInput::Line(node, line)) => Input::Line(*node, line),
             Some(QueuedInput::Sync(node, end_ns)) => Input::Sync(*node, *end_ns),
-            None => driver.advance_to_next_deadline(),
+            None => advance_to_next_deadline(&mut driver),
         };
         driver.step(input);
     }
 
     let (_simulation, outcome) = driver.finish();
-    Ok(outcome)
+    Ok(outcome.report)
 }
 
 /// A simulated machine. Its storage and clock survive restarts of its node.
@@ -124,19 +132,17 @@ struct Simulation<'a> {
     deadlines: BTreeSet<(TimeNs, usize)>,
 }
 
-impl Driver<'_, Simulation<'_>> {
-    /// Advances the clock to the next deadline, and runs the timers of nodes. Returns the input for
-    /// the engine, which is [`Input::Idle`] if there is no deadline.
-    fn advance_to_next_deadline(&mut self) -> Input<'static> {
-        let nodes_ns = self.backend.deadlines.first().map(|(at_ns, _)| *at_ns);
-        let Some(at_ns) = self.earliest_deadline_ns(nodes_ns) else {
-            return Input::Idle;
-        };
+/// Advances the clock to the next deadline, and runs the timers of nodes. Returns the input for the
+/// engine, which is [`Input::Idle`] if there is no deadline.
+fn advance_to_next_deadline(driver: &mut Driver<'_, Simulation<'_>>) -> Input<'static> {
+    let nodes_ns = driver.backend.deadlines.first().map(|(at_ns, _)| *at_ns);
+    let Some(at_ns) = driver.earliest_deadline_ns(nodes_ns) else {
+        return Input::Idle;
+    };
 
-        self.now_ns = self.now_ns.max(at_ns);
-        self.backend.run_timers(self.now_ns);
-        Input::Tick
-    }
+    driver.now_ns = driver.now_ns.max(at_ns);
+    driver.backend.run_timers(driver.now_ns);
+    Input::Tick
 }
 
 impl Simulation<'_> {
@@ -205,7 +211,7 @@ impl NodeBackend for Simulation<'_> {
             storage: &host.storage.bytes,
         };
 
-        // Cannot fail, because `run` has already built this node once.
+        // Cannot fail, because `simulate_plan` has already built this node once.
         host.instance = nodes::build(self.node, self.bug, setup).ok();
         self.inputs.push_back(QueuedInput::Started(node));
         self.reschedule(node);
