@@ -45,7 +45,7 @@ runs:
         ARGS: ${{ inputs.args }}
       run: splitbrain "$COMMAND" --github $ARGS
     - if: always()
-      uses: actions/upload-artifact@v6
+      uses: actions/upload-artifact@v7
       with:
         name: ${{ inputs.artifact }}
         path: runs

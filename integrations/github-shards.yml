@@ -10,8 +10,8 @@ jobs:
       matrix:
         shard: [1, 2, 3, 4]
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/cache/restore@v5
+      - uses: actions/checkout@v7
+      - uses: actions/cache/restore@v6
         with:
           path: runs/previous
           key: splitbrain-${{ github.run_id }}
@@ -27,7 +27,7 @@ jobs:
     if: always()
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
       - uses: OWNER/splitbrain@RELEASE
         with:
           command: campaign
@@ -36,7 +36,7 @@ jobs:
       - if: always()
         run: mkdir -p runs/previous && cp runs/merged/manifest.json runs/merged/results.jsonl runs/previous/
       - if: always() && hashFiles('runs/previous/manifest.json')
-        uses: actions/cache/save@v5
+        uses: actions/cache/save@v6
         with:
           path: runs/previous
           key: splitbrain-${{ github.run_id }}-${{ github.run_attempt }}

@@ -8,9 +8,10 @@ WORKDIR /source
 COPY . .
 RUN cargo build --release --locked -p splitbrain --bin splitbrain
 
-FROM debian:trixie-slim
+# Debian with the current Node.js and npm, which its own packages lag behind.
+FROM node:26-trixie-slim
 # Debian package names. For Java, add default-jdk-headless.
-ARG LANGUAGES="python3 nodejs golang-go ruby gcc libc6-dev"
+ARG LANGUAGES="python3 python3-pip python3-venv golang-go ruby gcc g++ libc6-dev make"
 RUN apt-get update \
     && apt-get install -y --no-install-recommends ca-certificates $LANGUAGES \
     && rm -rf /var/lib/apt/lists/*

@@ -22,6 +22,16 @@ ROOT = Path(__file__).resolve().parent.parent
 # The files that the commands in the README and on the first page of the documentation use.
 EXAMPLES = [f"examples/{name}" for name in ("counter.py", "campaign.toml", "register.edn")]
 SUMMARY = "Jepsen-style test harness for distributed systems, with deterministic replay"
+# The extended description of the Debian package, whose lines start with a space.
+DESCRIPTION = """\
+ Splitbrain starts unmodified programs on a simulated network, injects
+ partitions, crashes and other faults, and checks the recorded history against
+ a consistency model such as linearizability. Runs use virtual time, so the
+ same seed reproduces the same failure.
+ .
+ It also grades the solutions of a class, runs fault campaigns, and checks
+ histories that other tools have recorded.
+"""
 # Keyed by e_machine in the ELF header.
 MACHINES = {62: "x86_64", 183: "aarch64"}
 DEBIAN_MACHINES = {"x86_64": "amd64", "aarch64": "arm64"}
@@ -99,11 +109,12 @@ def deb(binary, version, licenses):
     files = {
         "DEBIAN/control": (
             f"Package: splitbrain\nVersion: {version}\nArchitecture: {machine}\nSection: devel\n"
-            f"Priority: optional\nMaintainer: The Splitbrain authors\nSuggests: python3\nDescription: {SUMMARY}\n"
+            f"Priority: optional\nMaintainer: The Splitbrain authors\nSuggests: python3\nDescription: {SUMMARY}\n{DESCRIPTION}"
         ).encode(),
         "usr/bin/splitbrain": binary.read_bytes(),
         "usr/share/man/man1/splitbrain.1.gz": gzip.compress(printed(binary, "generate", "man"), mtime=0),
         "usr/share/bash-completion/completions/splitbrain": printed(binary, "generate", "completions", "bash"),
+        "usr/share/doc/splitbrain/changelog.gz": gzip.compress((ROOT / "CHANGELOG.md").read_bytes(), mtime=0),
         "usr/share/doc/splitbrain/copyright": f"Splitbrain is under MIT OR Apache-2.0. See {', '.join(licenses)}.\n".encode(),
         **{f"usr/share/doc/splitbrain/{file}": data for file, data in licenses.items()},
         **{f"usr/share/splitbrain/{it}": (ROOT / it).read_bytes() for it in EXAMPLES},

@@ -12,7 +12,7 @@ jobs:
     outputs:
       jobs: ${{ steps.list.outputs.jobs }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - id: list
         run: echo "jobs=$(.ci/nightly names | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
   run:
@@ -28,12 +28,12 @@ jobs:
       image: rust:1.100-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           # The benchmark builds an earlier commit.
           fetch-depth: 0
       - uses: taiki-e/install-action@nextest
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - uses: mamba-org/setup-micromamba@v3
