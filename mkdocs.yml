@@ -50,6 +50,7 @@ nav:
       - reference/anomalies.md
       - reference/exercises.md
       - reference/programs.md
+      - reference/options.md
       - reference/suites.md
       - reference/workload-files.md
       - reference/scripts.md

@@ -108,8 +108,8 @@ build of Splitbrain:
 - **Idle minute**: the median wall-clock time for 60 seconds of virtual time without faults,
   plus the 10 seconds of recovery. The three nodes do little but gossip every 100 ms.
 
-The fault run of `go/goroutines` is slow because it calls `runtime.GC`, which waits in
-[a loop that only reads the clock](virtual-time.md#busy-waiting-and-endless-loops).
+Bun starts a garbage collection at almost every turn of its event loop, which makes its idle
+minute slow.
 
 The results are for Linux on x86-64. Linux on ARM, including containers on a Mac, is designed to be
 deterministic too, but has been tested only in an emulator. On native macOS and on other

@@ -2,7 +2,7 @@
 
 use hardware::DiskMode;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use strum::{Display, EnumMessage, IntoStaticStr, VariantArray};
 
 use super::{
@@ -21,7 +21,6 @@ use super::{
     PartialOrd,
     Ord,
     Serialize,
-    Deserialize,
     JsonSchema,
     Display,
     EnumMessage,

@@ -56,9 +56,10 @@ pub enum DurationError {
 }
 
 /// Formats `count` times a unit.
-fn format(count: f64, unit_ms: u64) -> String {
+pub(super) fn format(count: f64, unit_ms: u64) -> String {
     match unit_ms {
         1000 => format!("{count}s"),
+        1 if count > 0.0 && count % 1000.0 == 0.0 => format!("{}s", count / 1000.0),
         60_000 => format!("{count}m"),
         _ => format!("{}ms", count * unit_ms as f64),
     }

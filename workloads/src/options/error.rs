@@ -50,7 +50,7 @@ pub enum ParseOptionError {
     Date(String),
 }
 
-/// An invalid argument of `--option`.
+/// An invalid argument of `--option`, or of an option's own flag.
 #[derive(Debug, thiserror::Error)]
 pub enum AssignError {
     /// The argument has no `=`.
@@ -59,6 +59,12 @@ pub enum AssignError {
     /// No option has the key.
     #[error(transparent)]
     UnknownKey(#[from] UnknownNameError),
+    /// The option takes a number.
+    #[error("expected a number")]
+    NotANumber,
+    /// The option takes an integer.
+    #[error("expected an integer that is not negative")]
+    NotAnInteger,
     /// The value does not have the type of the option.
     #[error(transparent)]
     InvalidValue(#[from] serde_json::Error),

@@ -4,19 +4,15 @@
 //! The common options also have a flag of their own.
 
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
-use serde_json::{Map, Value};
+use serde_json::{Map, Number, Value};
 
-use super::{AssignError, RunOptions, UnknownNameError};
-
-/// The keys of the options that have a flag of the same name, separated by spaces.
-const KEYS_WITH_FLAGS: &str = "availability concurrency duplicate explore \
-    init_timeout key_count latency latency_dist lenient level liveness loss max_txn_length \
-    max_writes_per_key nemesis nemesis_interval nemesis_target node_count rate recovery rounds \
-    stop_on_violation time_limit timeout topology without";
+use super::duration::{self, UNIT_KEYWORD};
+use super::{AssignError, DECLARATIONS, Declaration, RunOptions, UnknownNameError};
 
 /// Maelstrom's name for the option `level`.
-pub(crate) const MAELSTROM_LEVEL_KEY: &str = "consistency_models";
+pub const MAELSTROM_LEVEL_KEY: &str = "consistency_models";
 
 /// Resolves the alias of an option. Returns any other key unchanged.
 #[must_use]
@@ -29,7 +25,9 @@ pub fn canonical_key(key: &str) -> &str {
 
 /// Returns the flag of the option `key`, such as `--node-count`, if it has one.
 fn flag_name(key: &str) -> Option<String> {
-    let has_flag = KEYS_WITH_FLAGS.split(' ').any(|other| other == key);
+    let has_flag = DECLARATIONS
+        .iter()
+        .any(|option| option.key == key && option.flag.is_some());
     has_flag.then(|| format!("--{}", key.replace('_', "-")))
 }
 
@@ -39,36 +37,74 @@ pub fn argument_name(key: &str) -> String {
     flag_name(key).unwrap_or_else(|| format!("--option {key}"))
 }
 
-/// Returns the JSON Schema of each option that `--option` can set, by key.
-fn option_schemas() -> Map<String, Value> {
+/// The JSON Schema of each option that `--option` can set, by key.
+static SCHEMAS: LazyLock<Map<String, Value>> = LazyLock::new(|| {
     let mut schema = schemars::schema_for!(RunOptions).to_value();
     let Value::Object(mut schemas) = schema["properties"].take() else {
         unreachable!("the schema of a struct has properties");
     };
     schemas.remove("workload");
     schemas
+});
+
+impl Declaration {
+    /// Returns the default as a user would type it, unless it leaves the option unset or off.
+    #[must_use]
+    pub fn default_text(&self) -> Option<String> {
+        let default = &SCHEMAS[self.key]["default"];
+        let text = match default.as_f64() {
+            Some(number) => self.format_number(number),
+            None => format_value(default),
+        };
+        (!text.is_empty() && default != false).then_some(text)
+    }
+
+    /// Formats a value of a numeric option, with its unit if it has one.
+    #[must_use]
+    pub fn format_number(&self, number: f64) -> String {
+        match SCHEMAS[self.key][UNIT_KEYWORD].as_u64() {
+            Some(unit_ms) => duration::format(number, unit_ms),
+            None => number.to_string(),
+        }
+    }
 }
 
 impl RunOptions {
-    /// Applies the argument of `--option`. The value is JSON, a bare word or a comma-separated list
+    /// Applies the argument of `--option`.
+    ///
+    /// # Errors
+    ///
+    /// Fails without a `=`, and like [`Self::set`].
+    pub fn assign(&mut self, assignment: &str) -> Result<(), AssignError> {
+        let (key, text) = assignment
+            .split_once('=')
+            .ok_or(AssignError::MissingValue)?;
+        self.set(canonical_key(key), text)
+    }
+
+    /// Returns the value of an option in the form that [`Self::set`] takes.
+    #[must_use]
+    pub fn get(&self, key: &str) -> String {
+        self.to_fields()
+            .get(key)
+            .map(format_value)
+            .unwrap_or_default()
+    }
+
+    /// Sets an option to a value from the command line: JSON, a bare word or a comma-separated list
     /// of words. An empty value unsets the option.
     ///
     /// # Errors
     ///
     /// Fails if the key is unknown or the value has the wrong type. Ranges are not checked.
-    pub fn assign(&mut self, assignment: &str) -> Result<(), AssignError> {
-        let (key, text) = assignment
-            .split_once('=')
-            .ok_or(AssignError::MissingValue)?;
-        let key = canonical_key(key);
-        let schemas = option_schemas();
-        let Some(schema) = schemas.get(key) else {
-            let known = schemas.keys().map(String::as_str);
+    pub fn set(&mut self, key: &str, text: &str) -> Result<(), AssignError> {
+        let Some(schema) = SCHEMAS.get(key) else {
+            let known = SCHEMAS.keys().map(String::as_str);
             return Err(UnknownNameError::new("option", key, known).into());
         };
 
         let mut fields = self.to_fields();
-        fields.insert(key.to_owned(), parse_value(text, schema));
+        fields.insert(key.to_owned(), parse_value(text, schema)?);
         let options = Self::from_fields(fields)?;
         *self = Self {
             workload_text: self.workload_text.take(),
@@ -111,15 +147,30 @@ impl RunOptions {
 }
 
 /// Parses the value of an option that has this `schema`.
-fn parse_value(text: &str, schema: &Value) -> Value {
-    if let Ok(json) = serde_json::from_str(text) {
-        json
-    } else if schema["type"] == "array" {
-        text.split(',').filter(|word| !word.is_empty()).collect()
+fn parse_value(text: &str, schema: &Value) -> Result<Value, AssignError> {
+    let allows = |name: &str| match &schema["type"] {
+        Value::Array(names) => names.iter().any(|other| other == name),
+        other => other == name,
+    };
+    // A duration may be a number or a string, and has errors of its own.
+    let is_unset = allows("null") && matches!(text, "" | "null");
+    let must_be = |name| allows(name) && !allows("string") && !is_unset;
+
+    if must_be("integer") {
+        let integer = text.parse::<u64>().or(Err(AssignError::NotAnInteger))?;
+        Ok(integer.into())
+    } else if must_be("number") {
+        let number = text.parse().ok().and_then(Number::from_f64);
+        Ok(number.ok_or(AssignError::NotANumber)?.into())
+    } else if let Ok(json) = serde_json::from_str(text) {
+        Ok(json)
+    } else if allows("array") {
+        let words = text.split(',').map(str::trim);
+        Ok(words.filter(|word| !matches!(*word, "" | "none")).collect())
     } else if text.is_empty() {
-        Value::Null
+        Ok(Value::Null)
     } else {
-        text.into()
+        Ok(text.into())
     }
 }
 
@@ -139,6 +190,7 @@ fn format_value(value: &Value) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::fault::Fault;
 
     #[test]
     fn invalid_assignments_are_rejected() {
@@ -152,5 +204,19 @@ mod tests {
         for text in ["workload=echo", "workload_text=x", "rate=", "nemesis=kil"] {
             error(text);
         }
+        insta::assert_snapshot!(error("nemesis=kil"), @"unknown fault `kil`: did you mean kill?");
+        assert!(matches!(error("rate=NaN"), AssignError::NotANumber));
+        assert!(matches!(error("rounds=-1"), AssignError::NotAnInteger));
+    }
+
+    #[test]
+    fn lists_are_separated_by_commas() {
+        let faults = |text| {
+            let mut options = RunOptions::default();
+            options.set("nemesis", text).expect(text);
+            options.nemesis
+        };
+        assert_eq!(faults(" partition , kill"), [Fault::Partition, Fault::Kill]);
+        assert_eq!([faults(""), faults("none")], [[], []]);
     }
 }

@@ -1,7 +1,8 @@
 //! Options whose value is one of a fixed set of keywords.
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize};
 use strum::{Display, IntoStaticStr, VariantArray};
 
 use super::UnknownNameError;
@@ -28,13 +29,21 @@ impl std::str::FromStr for Fault {
     }
 }
 
+impl<'de> Deserialize<'de> for Fault {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        String::deserialize(deserializer)?
+            .parse()
+            .map_err(D::Error::custom)
+    }
+}
+
 /// Defines an enum whose variants are lowercase keywords in flags and files. The error for an
 /// unknown keyword calls it a `$noun`.
 macro_rules! keyword_enum {
     ($(#[$attribute:meta])* pub enum $name:ident as $noun:literal $variants:tt) => {
         $(#[$attribute])*
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-        #[derive(Serialize, Deserialize, JsonSchema, Display, IntoStaticStr, VariantArray)]
+        #[derive(Serialize, JsonSchema, Display, IntoStaticStr, VariantArray)]
         #[serde(rename_all = "kebab-case")]
         #[strum(serialize_all = "kebab-case")]
         pub enum $name $variants
@@ -44,6 +53,12 @@ macro_rules! keyword_enum {
 
             fn from_str(text: &str) -> Result<Self, UnknownNameError> {
                 parse_keyword($noun, text, Self::VARIANTS)
+            }
+        }
+
+        impl<'de> Deserialize<'de> for $name {
+            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                String::deserialize(deserializer)?.parse().map_err(D::Error::custom)
             }
         }
     };

@@ -4,7 +4,7 @@
 use std::ops::RangeInclusive;
 
 use super::flags::argument_name;
-use super::{Availability, RunOptions};
+use super::{DECLARATIONS, RunOptions};
 
 /// The maximum duration of a run, wait or fault, in seconds (about four months).
 pub const MAX_DURATION_S: f64 = 1e7;
@@ -16,8 +16,10 @@ pub const MAX_RATE: f64 = 1e9;
 pub const MIN_POSITIVE: f64 = 1e-6;
 /// The maximum number of nemesis intervals in a run.
 const MAX_FAULTS: f64 = 1e5;
-/// The maximum of `uptime_gap`. With the most nodes, the first one has been up for five years.
-const MAX_UPTIME_GAP_S: f64 = 86_400.0;
+/// The minimum of a duration that must be positive, in seconds.
+pub(super) const MIN_DURATION_S: f64 = 1e-3;
+/// The maximum number of clients in a run.
+const MAX_CLIENTS: f64 = 10_000.0;
 /// The maximum number of points for a suite item.
 pub const MAX_POINTS: u32 = 1_000_000;
 
@@ -70,73 +72,19 @@ impl RunOptions {
     ///
     /// Returns the first option that is out of range.
     pub fn validate(&self) -> Result<(), OutOfRangeError> {
-        const MIN_DURATION_S: f64 = 1e-3;
-        const DURATIONS_S: RangeInclusive<f64> = MIN_DURATION_S..=MAX_DURATION_S;
-        const MAX_MS: f64 = MAX_DURATION_MS as f64;
-
-        check("node_count", self.node_count as f64, 1.0..=MAX_NODES as f64)?;
-        check("concurrency", self.client_count() as f64, 1.0..=10_000.0)?;
-        check("rate", self.rate, 0.0..=1e6)?;
-        check("time_limit", self.time_limit, DURATIONS_S)?;
-        if let Some(rounds) = self.rounds {
-            check("rounds", rounds.into(), 1.0..=MAX_ROUNDS.into())?;
-        }
-        if let Some(idle) = self.max_idle {
-            check("max_idle", idle, DURATIONS_S)?;
-        }
-        if let Some(gap) = self.uptime_gap {
-            check("uptime_gap", gap, 0.0..=MAX_UPTIME_GAP_S)?;
-        }
-        if let Some(latency) = self.latency {
-            check("latency", latency, 0.0..=MAX_MS)?;
+        for option in DECLARATIONS {
+            if let Some(limits) = &option.limits
+                && let Some(value) = (limits.value)(self)
+            {
+                check(option.key, value, limits.range.clone())?;
+            }
         }
 
-        let min_interval_s = if self.nemesis.is_empty() {
-            MIN_DURATION_S
-        } else {
-            (self.time_limit / MAX_FAULTS).max(MIN_DURATION_S)
-        };
-        let intervals_s = min_interval_s..=MAX_DURATION_S;
-        check("nemesis_interval", self.nemesis_interval, intervals_s)?;
-        if let Some(duration) = self.nemesis_duration {
-            check("nemesis_duration", duration, DURATIONS_S)?;
-        }
-        if let Some(delay) = self.nemesis_delay {
-            check("nemesis_delay", delay, 1.0..=MAX_MS)?;
-        }
-
-        if let Some(count) = self.key_count {
-            check("key_count", count as f64, 1.0..=1e6)?;
-        }
-        check(
-            "max_writes_per_key",
-            self.max_writes_per_key.into(),
-            1.0..=1e6,
-        )?;
-        check("max_txn_length", self.max_txn_length.into(), 1.0..=1e3)?;
-
-        check("loss", self.loss, 0.0..=1.0)?;
-        check("duplicate", self.duplicate, 0.0..=1.0)?;
-        check("service_failure", self.service_failure, 0.0..=1.0)?;
-
-        check("timeout", self.timeout as f64, 1.0..=MAX_MS)?;
-        check("init_timeout", self.init_timeout as f64, 1.0..=MAX_MS)?;
-        check("recovery", self.recovery, 0.0..=MAX_DURATION_S)?;
-
-        if let Some(limit) = self.max_msgs_per_op {
-            check("max_msgs_per_op", limit, 0.0..=MAX_RATE)?;
-        }
-        if let Some(limit) = self.max_latency_median {
-            check("max_latency_median", limit, 0.0..=MAX_MS)?;
-        }
-        if let Some(limit) = self.max_latency_max {
-            check("max_latency_max", limit, 0.0..=MAX_MS)?;
-        }
-        if let Some(period) = self.explore {
-            check("explore", period.into(), 1.0..=MAX_RATE)?;
-        }
-        if let Some(Availability(share)) = self.availability {
-            check("availability", share, 0.0..=1.0)?;
+        // These limits depend on other options.
+        check("concurrency", self.client_count() as f64, 1.0..=MAX_CLIENTS)?;
+        if !self.nemesis.is_empty() {
+            let intervals_s = self.time_limit / MAX_FAULTS..=MAX_DURATION_S;
+            check("nemesis_interval", self.nemesis_interval, intervals_s)?;
         }
         Ok(())
     }

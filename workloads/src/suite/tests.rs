@@ -165,7 +165,7 @@ fn reports_all_invalid_values() {
     );
     let expected = [
         "unknown workload `ecko`: did you mean echo?",
-        "`node_count`: expected an integer of at least 0",
+        "`node_count`: expected an integer from 1 to 2000",
         "`nemesis`: unknown value `partitions`: did you mean partition?",
         "`rate`: expected a number",
         "`concurrency`: invalid value. Number of clients, such as 10, or `2n` for two per node.",
@@ -188,8 +188,8 @@ fn reports_out_of_range_numbers_with_line() {
          timeout = 90000000000\npoints = 4000000000\n",
     );
     let expected = [
-        "line 9, column 14: `node_count`: must be from 1 to 2000, not 1000000000",
-        "`timeout`: duration out of range: expected at most 10000000000ms, not `90000000000`",
+        "line 9, column 14: `node_count`: expected an integer from 1 to 2000",
+        "`timeout`: duration out of range: expected at most 10000000s, not `90000000000`",
         "`points`: expected an integer from 0 to 1000000",
     ];
     assert_eq!(found.len(), expected.len(), "{found:#?}");

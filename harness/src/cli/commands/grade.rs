@@ -18,6 +18,7 @@ use super::grade_class;
 use super::grade_lms::LmsArgs;
 use super::grade_progress::LiveGrade;
 use super::grade_recall::{Recalled, forgettable_names};
+use crate::cli::flags::option_flags::STRICTNESS_GROUP;
 use crate::cli::flags::program_args::ProgramArgs;
 use crate::cli::flags::report_flags::print_outcome;
 use crate::cli::flags::strictness::Strictness;
@@ -54,7 +55,7 @@ const GRADING_ARGS: [&str; 18] = [
     "wall_limit",
     "cpu_limit",
     "BuildOptions",
-    "Strictness",
+    STRICTNESS_GROUP,
 ];
 
 /// Arguments for `splitbrain grade`.

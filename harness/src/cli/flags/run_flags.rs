@@ -1,21 +1,15 @@
 //! The flags that configure a run. They correspond to the keys of a run item in a suite file.
 
 use clap::Args;
-use serde::Serialize;
-use serde_json::json;
-use workloads::fault::Fault;
-use workloads::options::duration::{Millis, Seconds};
-use workloads::options::{
-    Concurrency, ConsistencyModels, LatencyDist, Liveness, NemesisTarget, Topology,
-    UnknownNameError, canonical_key,
-};
+use workloads::options::{Flag, argument_name, canonical_key};
 use workloads::{RunOptions, Scenario};
 
-use super::strictness::{Strictness, refuse_ignored, sets_field};
+use super::option_flags::OptionFlags;
+use super::strictness::{Strictness, refuse_ignored};
 use crate::cli::FatalError;
 
 /// Command-line overrides for the fields of [`RunOptions`]. Omitted flags keep their defaults.
-#[derive(Debug, Args, Serialize)]
+#[derive(Debug, Args)]
 pub(crate) struct RunFlags {
     /// Workload name or file [default: lin-kv]
     ///
@@ -23,9 +17,8 @@ pub(crate) struct RunFlags {
     #[arg(short, long, value_name = "NAME")]
     workload: Option<String>,
 
-    /// Number of nodes [default: 5]
-    #[arg(long, value_name = "N")]
-    node_count: Option<usize>,
+    #[command(flatten)]
+    options: OptionFlags<false>,
 
     /// Jepsen's form of `--node-count`. Only the number of names matters.
     #[arg(short, long, alias = "node", hide = true, value_delimiter = ',')]
@@ -35,115 +28,15 @@ pub(crate) struct RunFlags {
     #[arg(long, hide = true, value_parser = count_names)]
     nodes_file: Option<usize>,
 
-    /// Number of clients, such as 10, or 2n for two per node [default: 1n]
-    #[arg(long, value_name = "N")]
-    concurrency: Option<Concurrency>,
-
-    /// Total operations per second [default: 5]
-    #[arg(long, value_name = "R", allow_negative_numbers = true)]
-    rate: Option<f64>,
-
-    /// Test duration (bare number: s) [default: 60s]
-    #[arg(long, value_name = "DURATION", value_parser = Seconds::<f64>::parse)]
-    #[arg(allow_negative_numbers = true)]
-    time_limit: Option<f64>,
-
-    /// Search in N rounds, each with its own load, conflicts and faults, and each followed by final
-    /// reads. --time-limit then limits each round.
-    #[arg(long, value_name = "N")]
-    rounds: Option<u32>,
-
-    /// Mean latency between nodes (bare number: ms) [default: a random delay of up to 10ms, or
-    /// 0.25ms on sockets]
-    #[arg(long, value_name = "DURATION", value_parser = Millis::<f64>::parse)]
-    #[arg(allow_negative_numbers = true)]
-    latency: Option<f64>,
-
-    /// Latency distribution: constant, uniform or exponential [default: constant]
-    #[arg(long, value_name = "DIST")]
-    latency_dist: Option<LatencyDist>,
-
-    /// Faults to inject, such as partition,kill, or none.
-    ///
-    /// See `splitbrain list faults` [default: none]
-    #[arg(long, value_name = "FAULTS", value_parser = parse_faults)]
-    nemesis: Option<Vec<FaultList>>,
-
-    /// Mean duration of each fault and each gap between faults (bare number: s) [default: 10s]
-    #[arg(long, value_name = "DURATION", value_parser = Seconds::<f64>::parse)]
-    #[arg(allow_negative_numbers = true)]
-    nemesis_interval: Option<f64>,
-
-    /// Require a successful write at the end on one node (any) or on every node (all), or leave a
-    /// minority broken and require one on the others (majority).
-    #[arg(long, value_name = "NODES")]
-    liveness: Option<Liveness>,
-
-    /// Comma-separated targets of the faults: node, leader, sender (of a rare message), client,
-    /// majority or all [default: node]
-    #[arg(long, value_name = "TARGETS", value_delimiter = ',')]
-    nemesis_target: Option<Vec<NemesisTarget>>,
-
-    /// Topology for the broadcast workload: grid, line, total, tree, tree2, tree3 or tree4
-    /// [default: grid]
-    #[arg(long, value_name = "SHAPE")]
-    topology: Option<Topology>,
-
-    /// Number of keys in use at a time, for workloads that have keys.
-    #[arg(long, value_name = "N")]
-    key_count: Option<usize>,
-
-    /// Number of writes to a key before it is retired, for log and transaction workloads
-    /// [default: 16]
-    #[arg(long, value_name = "N")]
-    max_writes_per_key: Option<u32>,
-
-    /// Maximum number of micro-operations per transaction [default: 4]
-    #[arg(long, value_name = "N")]
-    max_txn_length: Option<u32>,
-
-    /// Comma-separated consistency or isolation levels that must hold, such as causal or
-    /// serializable (see `splitbrain list models`) [default: the workload's level]
-    #[arg(long, alias = "consistency-models", value_name = "LEVELS")]
-    level: Vec<ConsistencyModels>,
-
-    /// Probability that a message between nodes is lost, until the faults heal [default: 0]
-    #[arg(long, value_name = "P", allow_negative_numbers = true)]
-    loss: Option<f64>,
-
-    /// Probability that a message between nodes is duplicated [default: 0]
-    #[arg(long, value_name = "P", allow_negative_numbers = true)]
-    duplicate: Option<f64>,
-
-    /// Client request timeout (bare number: ms) [default: 5s]
-    #[arg(long, value_name = "DURATION", value_parser = Millis::<u64>::parse)]
-    timeout: Option<u64>,
-
-    /// Timeout for a node's response to init (bare number: ms) [default: 10s]
-    #[arg(long, value_name = "DURATION", value_parser = Millis::<u64>::parse)]
-    init_timeout: Option<u64>,
-
-    /// Randomize thread scheduling to expose races (virtual time only). A thread is suspended at
-    /// one in every N locks, system calls and wake-ups (N defaults to 8). Go, C and C++ sources are
-    /// built with the race detector. Each seed produces a different schedule.
-    #[arg(long, value_name = "N", num_args = 0..=1, default_missing_value = "8")]
-    explore: Option<u32>,
-
-    /// Stop the run at the first definite violation.
-    #[arg(long)]
-    stop_on_violation: bool,
-
     /// Set a run option by its key in suite files, such as nemesis_delay=2s or max_msgs_per_op=30
     /// (repeatable). Overrides flags that take one value. An empty VALUE unsets the option.
     #[arg(long = "option", value_name = "KEY=VALUE")]
     assignments: Vec<String>,
 
     #[command(flatten)]
-    #[serde(skip)]
     _jepsen: JepsenFlags,
 
     #[command(flatten)]
-    #[serde(flatten)]
     pub(crate) strictness: Strictness,
 }
 
@@ -155,21 +48,6 @@ struct JepsenFlags {
     #[arg(long, hide = true)]
     #[arg(aliases = ["strict-host-key-checking", "leave-db-running", "logging-json"])]
     no_ssh: bool,
-}
-
-/// The value of `--nemesis`: a comma-separated list of faults.
-#[derive(Debug, Clone, Serialize)]
-struct FaultList(Vec<Fault>);
-
-/// Parses a comma-separated list of faults, ignoring whitespace and empty entries.
-fn parse_faults(text: &str) -> Result<FaultList, UnknownNameError> {
-    let mut faults = Vec::new();
-    for word in text.split(',').map(str::trim) {
-        if !word.is_empty() && word != "none" {
-            faults.push(word.parse()?);
-        }
-    }
-    Ok(FaultList(faults))
 }
 
 fn count_names(file: &str) -> std::io::Result<usize> {
@@ -204,10 +82,13 @@ impl RunFlags {
 
         let assigned_keys = self.assigned_keys();
         // Repeating a flag adds to its list, so replacing the list would come as a surprise.
-        let sets_list = |key: &str| sets_field(self, key) && json!(self)[key].is_array();
-        if let Some(key) = assigned_keys.iter().find(|key| sets_list(key)) {
-            let flag = key.replace('_', "-");
-            let error = format!("both --{flag} and --option set `{key}`: remove one of them");
+        let is_replaced = |&(key, flag, _): &(&str, Flag, &str)| {
+            matches!(flag, Flag::List(_)) && assigned_keys.contains(&key)
+        };
+        let mut given = self.options.given().chain(self.strictness.options.given());
+        if let Some((key, ..)) = given.find(is_replaced) {
+            let flag = argument_name(key);
+            let error = format!("both {flag} and --option set `{key}`: remove one of them");
             return Err(FatalError::usage(error));
         }
 
@@ -217,23 +98,28 @@ impl RunFlags {
     /// Returns whether a flag sets the option with this key.
     pub(crate) fn sets(&self, key: &str) -> bool {
         let is_implied = match key {
+            "workload" => self.workload.is_some(),
             "node_count" => self.named_node_count().is_some(),
-            "lenient" => sets_field(self, "strict"),
             _ => false,
         };
-        is_implied || sets_field(self, key) || self.assigned_keys().contains(&key)
+        is_implied
+            || self.options.sets(key)
+            || self.strictness.sets(key)
+            || self.assigned_keys().contains(&key)
     }
 
     /// Returns a flag that is given, other than those of [`Strictness`].
     pub(crate) fn find_flag_of_run(&self) -> Option<String> {
-        let strictness = json!(self.strictness);
-        let fields = json!(self);
-        let mut keys = fields.as_object()?.keys();
-        let key = keys.find(|key| strictness.get(key).is_none() && sets_field(self, key))?;
-        Some(match key.as_str() {
-            "assignments" => "--option".to_owned(),
-            _ => format!("--{}", key.replace('_', "-")),
-        })
+        let own_flags = [
+            ("--option", !self.assignments.is_empty()),
+            ("--nodes", !self.nodes.is_empty()),
+            ("--nodes-file", self.nodes_file.is_some()),
+            ("--workload", self.workload.is_some()),
+        ];
+        match own_flags.iter().find(|(_, is_given)| *is_given) {
+            Some((flag, _)) => Some((*flag).to_owned()),
+            None => Some(argument_name(self.options.given().next()?.0)),
+        }
     }
 
     /// Returns the number of nodes that Jepsen's flags name, if any is given.
@@ -252,48 +138,9 @@ impl RunFlags {
 
     /// Builds the run options. Omitted flags take their values from `default`.
     pub(crate) fn to_options(&self, default: &RunOptions) -> Result<RunOptions, FatalError> {
-        let default = default.clone();
-        let node_count = self.node_count.or(self.named_node_count());
-        let nemesis = match &self.nemesis {
-            Some(lists) => lists
-                .iter()
-                .flat_map(|FaultList(faults)| faults)
-                .copied()
-                .collect(),
-            None => default.nemesis,
-        };
-
-        let mut options = RunOptions {
-            node_count: node_count.unwrap_or(default.node_count),
-            concurrency: self.concurrency.unwrap_or(default.concurrency),
-            rate: self.rate.unwrap_or(default.rate),
-            time_limit: self.time_limit.unwrap_or(default.time_limit),
-            rounds: self.rounds.or(default.rounds),
-            latency: self.latency.or(default.latency),
-            latency_dist: self.latency_dist.unwrap_or(default.latency_dist),
-            nemesis,
-            nemesis_interval: self.nemesis_interval.unwrap_or(default.nemesis_interval),
-            nemesis_target: self
-                .nemesis_target
-                .clone()
-                .unwrap_or(default.nemesis_target),
-            liveness: self.liveness.or(default.liveness),
-            topology: self.topology.unwrap_or(default.topology),
-            key_count: self.key_count.or(default.key_count),
-            max_writes_per_key: self
-                .max_writes_per_key
-                .unwrap_or(default.max_writes_per_key),
-            max_txn_length: self.max_txn_length.unwrap_or(default.max_txn_length),
-            level: ConsistencyModels::union(&self.level).or(default.level),
-            loss: self.loss.unwrap_or(default.loss),
-            duplicate: self.duplicate.unwrap_or(default.duplicate),
-            timeout: self.timeout.unwrap_or(default.timeout),
-            init_timeout: self.init_timeout.unwrap_or(default.init_timeout),
-            explore: self.explore.or(default.explore),
-            stop_on_violation: self.stop_on_violation || default.stop_on_violation,
-            ..default
-        };
-
+        let mut options = default.clone();
+        options.node_count = self.named_node_count().unwrap_or(options.node_count);
+        self.options.apply(&mut options);
         self.strictness.apply(&mut options);
         for assignment in &self.assignments {
             let invalid = |error| FatalError::usage(format!("--option {assignment}: {error}"));
@@ -446,22 +293,5 @@ mod tests {
                 }
             }
         }
-    }
-
-    #[test]
-    fn parses_comma_separated_faults() {
-        let FaultList(faults) =
-            parse_faults(" partition , kill,loss").expect("the fault list is valid");
-        assert_eq!(faults, [Fault::Partition, Fault::Kill, Fault::Loss]);
-
-        for text in ["", "none"] {
-            let FaultList(faults) = parse_faults(text).expect("an empty list is valid");
-            assert_eq!(faults, []);
-        }
-
-        insta::assert_snapshot!(
-            parse_faults("partition,kil").expect_err("`kil` is not a fault"),
-            @"unknown fault `kil`: did you mean kill?"
-        );
     }
 }

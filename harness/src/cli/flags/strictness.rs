@@ -5,50 +5,37 @@ use std::collections::BTreeSet;
 use clap::Args;
 use results::quote::shell_quote;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
-use workloads::options::duration::Seconds;
-use workloads::options::{Availability, argument_name, unknown_name_message};
+use workloads::options::{Flag, argument_name, unknown_name_message};
 use workloads::scenario::IgnoredOption;
 use workloads::{RunOptions, resolve_scenario};
 
+use super::option_flags::{OptionFlags, STRICTNESS_GROUP};
 use crate::cli::FatalError;
 
 /// Overrides for the options of a workload, a suite or a campaign.
 #[derive(Debug, Clone, Default, Args, Serialize, Deserialize)]
 pub(crate) struct Strictness {
-    /// Warn instead of failing on problems that Maelstrom tolerates. Lines on stdout that are not
-    /// messages are ignored, and the latency defaults to Maelstrom's, which is 0.
-    #[arg(long, conflicts_with = "strict")]
-    lenient: bool,
+    #[command(flatten)]
+    pub(super) options: OptionFlags<true>,
 
     /// Treat every problem as a failure, even if the suite, campaign or workload file is lenient.
-    #[arg(long)]
+    #[arg(long, conflicts_with = "lenient", group = STRICTNESS_GROUP)]
     strict: bool,
-
-    /// Fraction of operations that must succeed, even during faults: a number from 0 to 1, or
-    /// `total`. Overrides the workload's availability rule.
-    #[arg(long, value_name = "FRACTION")]
-    availability: Option<Availability>,
-
-    /// Maximum time to wait for the nodes to converge after the last fault (bare number: s)
-    /// [default: 10s, or 60s for servers]
-    #[arg(long, value_name = "DURATION", value_parser = Seconds::<f64>::parse)]
-    #[arg(allow_negative_numbers = true)]
-    pub(crate) recovery: Option<f64>,
-
-    /// Comma-separated checks to skip: progress, availability, side-channel, or any of the
-    /// workload's own checks.
-    #[arg(long, value_name = "CHECKS", value_delimiter = ',')]
-    without: Vec<String>,
 }
 
 impl Strictness {
+    /// Returns whether a flag sets the option with this key.
+    pub(crate) fn sets(&self, key: &str) -> bool {
+        self.options.sets(key) || (self.strict && key == "lenient")
+    }
+
     /// Overrides the options of one run. Unknown checks are rejected when the run starts.
     pub(crate) fn apply(&self, options: &mut RunOptions) {
-        options.lenient = (options.lenient || self.lenient) && !self.strict;
-        options.availability = self.availability.or(options.availability);
-        options.recovery = self.recovery.unwrap_or(options.recovery);
-        options.without.extend(self.without.iter().cloned());
+        // `--without` adds to the checks that are skipped anyway.
+        let skipped = std::mem::take(&mut options.without);
+        self.options.apply(options);
+        options.without.splice(..0, skipped);
+        options.lenient &= !self.strict;
     }
 
     /// Overrides the options of runs that may have different workloads. Each run skips only those
@@ -72,7 +59,7 @@ impl Strictness {
         for options in runs {
             self.apply(options);
             let scenario = resolve_scenario(options)?;
-            ignored_by_run.push(scenario.ignored_options(options, |key| sets_field(self, key)));
+            ignored_by_run.push(scenario.ignored_options(options, |key| self.options.sets(key)));
 
             let checks: Vec<String> = scenario
                 .workload
@@ -87,7 +74,9 @@ impl Strictness {
         }
 
         refuse_ignored(&IgnoredOption::common_to(ignored_by_run))?;
-        for name in &self.without {
+        let mut given = RunOptions::default();
+        self.options.apply(&mut given);
+        for name in &given.without {
             if !known_checks.contains(name) {
                 let message =
                     unknown_name_message("check", name, known_checks.iter().map(String::as_str));
@@ -100,31 +89,16 @@ impl Strictness {
     /// Returns the flags as they are typed in a shell, each with a leading space.
     pub(crate) fn to_flags(&self) -> String {
         let mut flags = String::new();
-        if self.lenient {
-            flags += " --lenient";
+        for (key, flag, text) in self.options.given() {
+            flags += &format!(" {}", argument_name(key));
+            if flag != Flag::Switch {
+                flags += &format!(" {}", shell_quote(text));
+            }
         }
         if self.strict {
             flags += " --strict";
         }
-        if let Some(Availability(fraction)) = self.availability {
-            flags += &format!(" --availability {fraction}");
-        }
-        if let Some(seconds) = self.recovery {
-            flags += &format!(" --recovery {seconds}");
-        }
-        if !self.without.is_empty() {
-            flags += &format!(" --without {}", shell_quote(&self.without.join(",")));
-        }
         flags
-    }
-}
-
-/// Returns whether the command line has given a value to the field `key` of `flags`.
-pub(super) fn sets_field(flags: &impl Serialize, key: &str) -> bool {
-    match &json!(flags)[key] {
-        Value::Null | Value::Bool(false) => false,
-        Value::Array(values) => !values.is_empty(),
-        _ => true,
     }
 }
 

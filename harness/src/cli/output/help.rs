@@ -13,6 +13,8 @@ use clap::{Arg, ArgAction, ArgMatches, Command};
 use results::render::escape_for_terminal;
 use serde::Deserialize;
 
+use crate::cli::flags::option_flags::add_default_to_help;
+
 static HELP: LazyLock<HelpFile> =
     LazyLock::new(|| toml::from_str(include_str!("help.toml")).expect("the help file is valid"));
 
@@ -129,7 +131,10 @@ fn apply_layout(command: Command, layout: Layout) -> Command {
     let Some(page) = HELP.command.get(command.get_name()) else {
         return command;
     };
-    let command = group_flags(command, page);
+    let mut command = group_flags(command, page);
+    if command.get_name() == "test" {
+        command = command.mut_args(add_default_to_help);
+    }
     if layout == Layout::Manual {
         return command;
     }

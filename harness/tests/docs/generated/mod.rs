@@ -4,6 +4,7 @@
 mod anomalies;
 mod clusters;
 mod markdown;
+mod options;
 mod protocol;
 mod suite_mutation;
 mod workload;
@@ -28,6 +29,7 @@ fn generated_pages(suites: &[Suite]) -> Vec<(String, String)> {
             anomalies::render_page(),
         ),
         ("reference/languages.md".to_owned(), languages_page()),
+        ("reference/options.md".to_owned(), options::render_page()),
         (
             "reference/suite-mutation.md".to_owned(),
             suite_mutation::render_page(),

@@ -1,5 +1,9 @@
 //! Generates the JSON Schema of a file from the type that it is deserialized into.
 
+use std::any::TypeId;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+
 use schemars::generate::SchemaSettings;
 use schemars::transform::transform_subschemas;
 use schemars::{JsonSchema, Schema};
@@ -13,6 +17,18 @@ pub(crate) fn strict_schema<T: JsonSchema>() -> Value {
     let mut schema = settings.into_generator().into_root_schema_for::<T>();
     deny_unknown_keys(&mut schema);
     schema.into()
+}
+
+/// Returns [`strict_schema`], which takes longer to generate than most files take to parse.
+pub(super) fn shared_schema<T: JsonSchema + 'static>() -> Arc<Value> {
+    generate_once(TypeId::of::<T>(), strict_schema::<T>)
+}
+
+fn generate_once(id: TypeId, generate: fn() -> Value) -> Arc<Value> {
+    static SCHEMAS: Mutex<BTreeMap<TypeId, Arc<Value>>> = Mutex::new(BTreeMap::new());
+
+    let mut schemas = SCHEMAS.lock().unwrap_or_else(PoisonError::into_inner);
+    Arc::clone(schemas.entry(id).or_insert_with(|| Arc::new(generate())))
 }
 
 fn deny_unknown_keys(schema: &mut Schema) {
@@ -86,29 +102,4 @@ fn distribute_to_variants(schema: &mut Schema, mut variants: Vec<Value>) {
 
     *schema = Schema::default();
     schema.insert("oneOf".to_owned(), Value::Array(variants));
-}
-
-#[cfg(test)]
-mod tests {
-    use crate::workload::scenario;
-    use crate::{campaign, loader, suite};
-
-    /// Run with `UPDATE_SCHEMAS=1` to regenerate the published schema files.
-    #[test]
-    fn published_schemas_are_up_to_date() {
-        for (name, schema) in [
-            ("campaign", campaign::schema()),
-            ("scenario", scenario::schema()),
-            ("suite", suite::schema()),
-            ("workload", loader::schema()),
-        ] {
-            let path = format!("{}/schemas/{name}.json", env!("CARGO_MANIFEST_DIR"));
-            let generated = format!("{schema:#}\n");
-            if std::env::var_os("UPDATE_SCHEMAS").is_some() {
-                std::fs::write(&path, &generated).expect("the schema file is writable");
-            }
-            let published = std::fs::read_to_string(&path).unwrap_or_default();
-            assert_eq!(published, generated, "run this test with UPDATE_SCHEMAS=1");
-        }
-    }
 }

@@ -12,7 +12,14 @@ fn assert_units(key: &str, schema: &Value) {
     let kind = schema["type"].get(0).unwrap_or(&schema["type"]);
     if (kind == "number" || kind == "integer") && !key.ends_with("_per_s") {
         let description = schema["description"].to_string();
-        let unit_ms = [("milliseconds", 1), ("seconds", 1000), ("minutes", 60_000)]
+        let units = [
+            ("milliseconds", 1),
+            ("bare number: ms", 1),
+            ("seconds", 1000),
+            ("bare number: s", 1000),
+            ("minutes", 60_000),
+        ];
+        let unit_ms = units
             .into_iter()
             .find(|(word, _)| description.contains(word))
             .map(|(_, unit_ms)| unit_ms);

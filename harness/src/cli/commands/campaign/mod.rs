@@ -19,6 +19,7 @@ use workloads::{Scenario, resolve_scenario};
 use crate::campaign;
 use crate::campaign::{CampaignPaths, CampaignPlan, CampaignRequest, detect_shard};
 use crate::cli::flags::format::Format;
+use crate::cli::flags::option_flags::STRICTNESS_GROUP;
 use crate::cli::flags::program_args::find_own_flag;
 use crate::cli::flags::report_flags::{ReportFlags, hide_score_flag};
 use crate::cli::output::Output;
@@ -41,7 +42,7 @@ const RUN_ONLY_ARGS: [&str; 11] = [
     "time",
     "wall_limit",
     "cpu_limit",
-    "Strictness",
+    STRICTNESS_GROUP,
 ];
 
 /// Arguments for `splitbrain campaign`.
@@ -261,11 +262,11 @@ fn apply_flags(args: &SourceArgs, campaign: &mut Campaign) -> Result<(), FatalEr
             continue;
         }
         if let Some(fixed_options) = &mut cell.fixed_options
-            && strictness.recovery.is_some()
+            && strictness.sets("recovery")
         {
             fixed_options.insert("recovery".to_owned());
         }
-        cell.has_own_recovery |= strictness.recovery.is_some();
+        cell.has_own_recovery |= strictness.sets("recovery");
         runs.push(&mut cell.options);
     }
     strictness.apply_all(runs)
