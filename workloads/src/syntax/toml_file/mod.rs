@@ -67,12 +67,12 @@ impl<'a> TomlFile<'a> {
     /// # Errors
     ///
     /// Returns all errors, sorted by position.
-    pub fn parse<T: DeserializeOwned + JsonSchema, U>(
+    pub fn parse<T: DeserializeOwned + JsonSchema + 'static, U>(
         text: &'a str,
         check: impl FnOnce(&mut Self, T) -> U,
     ) -> Result<U, FileErrors> {
         // This function is compiled once for each type of file, so it leaves the work to others.
-        let mut file = Self::read(text, &strict_schema::<T>())?;
+        let mut file = Self::read(text, &schema::shared_schema::<T>())?;
         let raw = match T::deserialize(ValueDeserializer::from(file.root.clone())) {
             Ok(raw) => raw,
             Err(error) => {
