@@ -135,7 +135,7 @@ fn flag_changes_the_result_or_is_refused() {
     }
 
     let mut baselines = BTreeMap::new();
-    check_cells(cells, 53, |cell| {
+    check_cells(cells, |cell| {
         let observed = observe(&env, cell, cell.flag);
         let expects_refusal = cell.expected == "refused";
         if observed.is_refusal() != expects_refusal {

@@ -298,7 +298,7 @@ fn key_changes_the_parsed_file_or_is_refused() {
     // Workloads share the table `[variant]` with suites, but have no items to name.
     places.remove(&("workload", "items".to_owned()));
 
-    check_cells(places.keys(), 11, |&cell| {
+    check_cells(places.keys(), |&cell| {
         let (format, key) = cell;
         let tables = &places[cell];
 

@@ -1,8 +1,8 @@
 //! Tests that features combine: whatever a user asks for either happens or is refused.
 //!
 //! The cells of each matrix come from the command-line definitions, the schemas and the list of
-//! faults, so a new flag, option or fault cannot be left out. The gate runs a sample of the cells
-//! that changes with every commit, and the nightly job a larger one that changes every day.
+//! faults, so a new flag, option or fault cannot be left out. The gate runs every cell, except for
+//! those that must wait for a limit on real time.
 
 mod flags;
 mod keys;
@@ -12,8 +12,8 @@ mod transports;
 
 use std::fmt::Debug;
 
+use support::Skip;
 use support::test_env::TestEnv;
-use support::{Skip, sample};
 
 /// The scenarios in `fixtures/matrix/files` that run `store.py`, one for each transport.
 const TRANSPORTS: [&str; 3] = ["stdio", "http", "adapter"];
@@ -25,24 +25,18 @@ fn set_up() -> Result<TestEnv, Skip> {
     Ok(env)
 }
 
-/// Checks a sample of one in `stride` of the `cells`. Panics with all errors.
+/// Checks all `cells`, and panics with all errors.
 ///
-/// If `CELL` is set, checks the cells whose name in the output contains that text.
+/// If `CELL` is set, checks only the cells whose name in the output contains that text.
 fn check_cells<T: Debug>(
     cells: impl IntoIterator<Item = T>,
-    stride: usize,
     mut check: impl FnMut(&T) -> Result<(), String>,
 ) {
-    let selected = match std::env::var("CELL") {
-        Ok(text) => cells
-            .into_iter()
-            .filter(|cell| format!("{cell:?}").contains(&text))
-            .collect(),
-        Err(_) => sample::select(cells, stride),
-    };
+    let wanted = std::env::var("CELL").unwrap_or_default();
+    let is_wanted = |cell: &T| format!("{cell:?}").contains(&wanted);
 
     let mut errors = Vec::new();
-    for cell in selected {
+    for cell in cells.into_iter().filter(is_wanted) {
         if let Err(error) = check(&cell) {
             errors.push(format!("{cell:?}: {error}"));
         }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::error::Error;
 
+use engine::plan::Plan;
 use serde_json::{Value, json};
 use support::require;
 use support::test_env::TestEnv;
@@ -139,28 +140,64 @@ fn run(env: &TestEnv, scenario: &str, bug: &str, flags: &str) -> Result<Value, S
     Ok(json!([verdict["journal_hash"], verdict["checks"]]))
 }
 
+/// Returns the choices that the plan of a scenario makes with the `assignments`, unless the last of
+/// them is refused.
+fn planned_choices(scenario_name: &str, assignments: &[&str]) -> Option<Value> {
+    let scenario = load_scenario("s.toml", &scenario_text(scenario_name)).expect("a scenario");
+    let mut options = scenario.options.clone();
+    for assignment in assignments.iter().filter(|text| !text.is_empty()) {
+        options.assign(assignment).expect("a valid assignment");
+    }
+
+    let is_given = |key: &str| {
+        assignments
+            .iter()
+            .any(|text| text.starts_with(&format!("{key}=")))
+    };
+    if !scenario.ignored_options(&options, is_given).is_empty() {
+        return None;
+    }
+
+    let mut plan = json!(Plan::generate(Vec::new(), Seed(1), options).ok()?);
+    // A plan stores every option, whether or not it has an effect.
+    plan["options"].take();
+    Some(plan)
+}
+
+/// Returns whether `assignment` changes the faults, the rounds or the layout of a run.
+fn changes_the_plan(scenario: &str, context: &str, assignment: &str) -> bool {
+    let plans = planned_choices(scenario, &[context])
+        .zip(planned_choices(scenario, &[context, assignment]));
+    plans.is_some_and(|(before, after)| before != after)
+}
+
+/// An option whose effect its plan does not show needs real processes.
 #[test]
 fn option_changes_the_run_or_is_refused() {
     let env = require!(set_up());
     let cells = product(&OPTIONS, &SCENARIOS);
 
     let mut baselines = BTreeMap::new();
-    check_cells(cells, 17, |&(option, scenario)| {
+    check_cells(cells, |&(option, scenario)| {
         let (key, mut value, context) = option;
         // Only nodes on stdio have services, so the others are already without them.
         if key == "services" && scenario != "stdio" {
             value = "true";
         }
         let bug = bug_for(key);
-        let flag = to_flags(&format!("{key}={value}"));
+        let assignment = format!("{key}={value}");
+        let flag = to_flags(&assignment);
 
         // Try the option alone, and then with the one that it may need.
-        let mut context_flags = vec![String::new()];
-        if !context.is_empty() {
-            context_flags.push(to_flags(context));
-        }
+        let mut contexts = vec!["", context];
+        contexts.dedup();
 
-        for context_flag in context_flags {
+        for context in contexts {
+            if changes_the_plan(scenario, context, &assignment) {
+                continue;
+            }
+
+            let context_flag = to_flags(context);
             let result = run(&env, scenario, bug, &format!("{context_flag} {flag}"));
             if let Err(message) = result {
                 let names_option = message.replace('-', "_").contains(key);
@@ -206,7 +243,8 @@ fn option_of_a_generator_is_refused_exactly_if_it_has_no_effect() {
     options.retain(|(key, ..)| keys.contains(key));
     let workloads: Vec<&str> = nodes::NODES.iter().map(|node| node.name).collect();
 
-    check_cells(product(&workloads, &options), 3, |&(name, option)| {
+    let mut baselines = BTreeMap::new();
+    check_cells(product(&workloads, &options), |&(name, option)| {
         let (key, value, _) = option;
         let scenario = scenario_by_name(name).expect("built in");
         let baseline = RunOptions {
@@ -222,7 +260,10 @@ fn option_of_a_generator_is_refused_exactly_if_it_has_no_effect() {
 
         let ignored = scenario.ignored_options(&changed, |given_key| given_key == key);
         let is_refused = !ignored.is_empty();
-        let has_no_effect = message_bodies(name, baseline) == message_bodies(name, changed);
+        let usual_bodies = baselines
+            .entry(name)
+            .or_insert_with(|| message_bodies(name, baseline));
+        let has_no_effect = *usual_bodies == message_bodies(name, changed);
 
         if is_refused != has_no_effect {
             return Err(format!("refused: {is_refused}"));
@@ -276,10 +317,15 @@ fn resolve(place: Place, text: &str, lines: &str) -> Result<RunOptions, Box<dyn 
     }
 }
 
-/// Returns the text of one of the [`SCENARIOS`], without the lines that start with `key`.
-fn scenario_without_key(scenario: &str, key: &str) -> String {
+/// Returns the text of one of the [`SCENARIOS`].
+fn scenario_text(scenario: &str) -> String {
     let path = support::fixtures_dir().join(format!("matrix/files/{scenario}.toml"));
-    let text = std::fs::read_to_string(path).expect("a scenario");
+    std::fs::read_to_string(path).expect("a scenario")
+}
+
+/// Returns that text without the lines that start with `key`.
+fn scenario_without_key(scenario: &str, key: &str) -> String {
+    let text = scenario_text(scenario);
     let lines: Vec<&str> = text.lines().filter(|line| !line.starts_with(key)).collect();
     lines.join("\n")
 }
@@ -297,7 +343,7 @@ fn option_in_a_file_reaches_the_plan_or_is_refused() {
     let mut setups = product(&places, &SCENARIOS);
     setups.retain(|setup| !matches!(setup, (Place::Workload, "task")));
 
-    check_cells(product(&OPTIONS, &setups), 3, |&(option, setup)| {
+    check_cells(product(&OPTIONS, &setups), |&(option, setup)| {
         let (key, value, context) = option;
         let (place, scenario_name) = setup;
         let text = scenario_without_key(scenario_name, key);

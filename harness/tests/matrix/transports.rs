@@ -127,7 +127,7 @@ fn every_fault_works_with_every_transport() {
     let mut faults = Fault::ALL.to_vec();
     faults.retain(|&fault| fault != Fault::Command);
     let cells = product(&faults, &TRANSPORTS);
-    check_cells(cells, 7, |&(fault, transport)| {
+    check_cells(cells, |&(fault, transport)| {
         write_scenario(&env, transport, fault, false);
         if fault == Fault::Duplicate && transport != "stdio" {
             return expect(&env, "test s.toml", (3, "no UDP datagrams"));
@@ -160,13 +160,13 @@ fn every_command_works_with_every_transport() {
     );
 
     let setups = product(&[Fault::Power, Fault::Partition], &TRANSPORTS);
-    let cells = product(&COMMANDS, &setups);
-    check_cells(cells, 23, |&(case, (fault, transport))| {
-        for (is_broken, expected) in [(false, case.correct), (true, case.broken)] {
-            write_scenario(&env, transport, fault, is_broken);
-            if case.args.contains(" run") {
-                record_run(&env, is_broken)?;
-            }
+    let cells = product(&setups, &[false, true]);
+    check_cells(cells, |&((fault, transport), is_broken)| {
+        write_scenario(&env, transport, fault, is_broken);
+        record_run(&env, is_broken)?;
+
+        for case in COMMANDS {
+            let expected = if is_broken { case.broken } else { case.correct };
             expect(&env, case.args, expected)?;
         }
         Ok(())
@@ -179,7 +179,7 @@ fn crash_points_work_with_every_transport() {
     // A machine without power is silent, so the only client must give up before the run ends.
     let args = format!("{CONTROL} --crash-points=3 --rate 60 --option timeout=300");
 
-    check_cells(TRANSPORTS.into_iter().rev(), 3, |transport| {
+    check_cells(TRANSPORTS.into_iter().rev(), |transport| {
         write_scenario(&env, transport, Fault::Power, false);
         expect(&env, &args, (0, "crash-points"))?;
 
