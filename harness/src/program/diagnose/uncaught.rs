@@ -21,6 +21,7 @@ const MAX_HEADER_LINES: usize = 5;
 /// The errors that an injected fault raises in a correct handler of Python's `socketserver`.
 const CONNECTION_ERRORS: [&str; 2] = ["BrokenPipeError", "ConnectionResetError"];
 const SOCKET_SERVER: &str = "Exception occurred during processing of request";
+const RUST_PANIC: &str = " panicked at ";
 
 const ANNOUNCEMENTS: [&str; 7] = [
     // Python and Java.
@@ -59,8 +60,10 @@ impl UncaughtParser {
             self.lines.clear();
         }
 
-        // Other threads go on logging meanwhile.
-        if is_announcement || (!self.lines.is_empty() && !is_message_log(&line)) {
+        // Other threads go on logging meanwhile, but Rust writes a panic's message with its place.
+        let is_panic_message = matches!(&self.lines[..], [only] if only.contains(RUST_PANIC));
+        let continues_trace = !self.lines.is_empty() && !is_message_log(&line);
+        if is_announcement || is_panic_message || continues_trace {
             self.lines.push(line);
         }
     }
@@ -178,6 +181,13 @@ mod tests {
                 assert_eq!(found.trace.len(), trace.lines().count(), "{found:?}");
             }
         }
+    }
+
+    #[test]
+    fn panic_may_quote_a_message() {
+        let error = r#"bad line {"src":"c1","dest":"n0","body":{"type":"echo"}}"#;
+        let stderr = format!("thread 'a' panicked at src/main.rs:4:5:\n{error}\nnote: run with");
+        assert_eq!(find(&stderr).unwrap().error, error);
     }
 
     #[test]
