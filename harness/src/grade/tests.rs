@@ -8,6 +8,7 @@ use tokio::sync::mpsc;
 use workloads::Event;
 
 use super::*;
+use crate::prepare::{PrepareError, PrepareErrorKind};
 use crate::program::Settings;
 use crate::supervisor::ClockMode;
 use crate::supervisor::cancellation::RunLimits;
@@ -96,6 +97,32 @@ fn all_runs_must_have_expected_verdict() {
         assert_eq!(row.points, item_points, "{row:?}");
         assert_eq!(row.max_points, 7);
         assert_eq!(row.runs.len(), run_verdicts.len());
+    }
+}
+
+#[test]
+fn program_that_is_not_built_gets_the_reason_in_every_item() {
+    let suite = Suite::parse(SUITE, &workloads::resolve_built_in).unwrap();
+    let cases = [
+        (PrepareErrorKind::BuildFailed, Verdict::Invalid),
+        (PrepareErrorKind::MachineOrProgram, Verdict::Unknown),
+    ];
+    for (kind, verdict) in cases {
+        let error = PrepareError {
+            kind,
+            message: "main.c:3: expected `;`".to_owned(),
+            output: vec!["1 error".to_owned()],
+        };
+        let grade = points::unprepared_grade(&suite, &error);
+
+        assert_eq!(grade.items.len(), suite.items.len());
+        for item in grade.items {
+            assert_eq!(item.verdict, verdict);
+            assert_eq!(item.points, 0);
+            assert_eq!(item.cause, kind.cause());
+            assert_eq!(item.note, error.message);
+            assert_eq!(item.stderr_tail, error.output);
+        }
     }
 }
 

@@ -390,6 +390,25 @@ pub(super) fn first_failure<'a>(items: &[&'a ItemResult]) -> Option<&'a ItemResu
 mod tests {
     use super::*;
 
+    fn submission(name: &str, items: Vec<ItemResult>) -> Submission {
+        Submission {
+            name: name.to_owned(),
+            merged: Vec::new(),
+            students: Vec::new(),
+            is_late: false,
+            contents_hash: String::new(),
+            grade: GradeDocument::new("suite", "", &[], items),
+        }
+    }
+
+    #[test]
+    fn name_of_a_directory_has_no_special_characters() {
+        let dir_name = |name| submission(name, Vec::new()).dir_name();
+        assert_eq!(dir_name("ada.py"), "ada.py");
+        assert_eq!(dir_name(".."), "%2E.");
+        assert_eq!(dir_name("a/b:{c}#%"), "a%2Fb%3A%7Bc}%23%25");
+    }
+
     #[test]
     fn note_names_every_undecided_item() {
         let note = |verdicts: [Verdict; 3]| {
@@ -400,15 +419,7 @@ mod tests {
                     ..ItemResult::new(id, "", verdict, 5)
                 });
             }
-            let submission = Submission {
-                name: "ada".to_owned(),
-                merged: Vec::new(),
-                students: Vec::new(),
-                is_late: false,
-                contents_hash: String::new(),
-                grade: GradeDocument::new("suite", "", &[], items),
-            };
-            submission.first_failure()
+            submission("ada", items).first_failure()
         };
 
         use Verdict::{Invalid, Unknown, Valid};

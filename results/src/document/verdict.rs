@@ -416,4 +416,20 @@ mod tests {
             .collect();
         assert_eq!(names, ["crash", "set", "progress", "rule"]);
     }
+
+    #[test]
+    fn only_an_undecided_run_on_a_suspect_machine_is_retried() {
+        let suspicion = Some(StopReason::HostOrProgram(String::new()));
+        let cases = [
+            (Verdict::Unknown, suspicion.clone(), true),
+            (Verdict::Invalid, suspicion, false),
+            (Verdict::Unknown, None, false),
+        ];
+        for (verdict, stop_reason, is_retried) in cases {
+            let mut run = crate::document::fixtures::valid_verdict();
+            run.verdict = verdict;
+            run.circumstances.stop_reason = stop_reason;
+            assert_eq!(run.is_worth_retrying(), is_retried, "{verdict}");
+        }
+    }
 }

@@ -245,3 +245,40 @@ impl CrashLoops {
         (!counts.is_empty()).then(|| format!("{}, which `on_exit` allows.", format_list(&counts)))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::event::ExitStatus;
+
+    /// Returns the doubt about a server that is killed after `uptime_ns`, and then only crashes.
+    fn doubt_after_kill(uptime_ns: u64) -> Option<String> {
+        let mut events = vec![
+            (0, NodeEventKind::Starting(1)),
+            (uptime_ns, NodeEventKind::Killed),
+        ];
+        for restart in 0..LOOP_CRASHES {
+            let exit = ExitSummary::new(ExitStatus::Code(1));
+            events.push((uptime_ns, NodeEventKind::Starting(restart + 2)));
+            events.push((uptime_ns, NodeEventKind::Exited(Box::new(exit))));
+        }
+
+        let mut loops = CrashLoops::default();
+        loops.processes.insert("db".to_owned(), Process::default());
+        for (time_ns, kind) in events {
+            let event = Event::Node(NodeEvent {
+                time_ns,
+                node: "db".into(),
+                kind,
+            });
+            loops.on_event(&event, &FaultTimeline::default());
+        }
+        loops.describe_doubt()
+    }
+
+    #[test]
+    fn uptime_before_a_kill_shows_that_a_server_can_work() {
+        assert_eq!(doubt_after_kill(MIN_UPTIME_NS), None);
+        assert!(doubt_after_kill(MIN_UPTIME_NS - 1).is_some());
+    }
+}

@@ -502,3 +502,44 @@ fn stale_read_does_not_blame_a_rejected_cas() {
     remove_unfounded_cas_failure(&mut checks);
     assert_eq!(checks, [failure("linearizable")]);
 }
+
+/// Returns the checks of a linearizable counter, which stop at a violation, after `history`.
+fn watch_counter(history: TestHistory) -> RunChecks<'static> {
+    let options = RunOptions {
+        node_count: 2,
+        level: Some("linearizable".parse().expect("a level")),
+        stop_on_violation: true,
+        ..RunOptions::default()
+    };
+    let mut checks = new_checks("g-counter", &options);
+    for event in events(history) {
+        checks.on_event(&event);
+    }
+    checks
+}
+
+#[test]
+fn wrong_read_is_noticed_before_the_final_reads() {
+    for (total, is_violated) in [(1, false), (7, true)] {
+        let mut history = TestHistory::new();
+        history.ok("n0", "add", 1, 1);
+        for _ in 0..20 {
+            history.ok("n0", "read", (), total);
+        }
+        assert_eq!(watch_counter(history).is_violated(), is_violated, "{total}");
+    }
+}
+
+#[test]
+fn round_fails_only_if_its_final_reads_are_wrong() {
+    for (total, has_failed) in [(1, false), (7, true)] {
+        let mut history = TestHistory::new();
+        history.ok("n0", "add", 1, 1);
+        history.start_final_phase();
+        for node in ["n0", "n1"] {
+            history.ok(node, "read", (), total);
+        }
+        let checks = watch_counter(history);
+        assert_eq!(checks.has_round_failed(), has_failed, "{total}");
+    }
+}

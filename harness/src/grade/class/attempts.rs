@@ -135,3 +135,36 @@ fn is_mentioned(files: &[MatchedFile], index: usize) -> bool {
         .filter(|(other, _)| *other != index);
     others.any(|(_, other)| other.file.mentions(name))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns an attempt with one file, whose contents have `hash`, from the folder `source`.
+    fn attempt(source: &str, hash: &str) -> Vec<MatchedFile> {
+        let file = ClassFile::recorded(SubmittedFile {
+            name: "ada.py".to_owned(),
+            source: source.to_owned(),
+            hash: hash.to_owned(),
+            ..SubmittedFile::default()
+        });
+        vec![MatchedFile {
+            file,
+            exported: None,
+        }]
+    }
+
+    #[test]
+    fn first_folder_does_not_undo_late_work() {
+        let mut attempts = Attempts {
+            replaced: &mut BTreeSet::new(),
+            next_number: 1,
+        };
+        let late = attempts.choose(attempt("on-time", "old"), attempt("late", "new"));
+        assert_eq!(late.files[0].file.facts.attempt, 1);
+
+        let repeated = attempts.choose(late.files, attempt("on-time", "old"));
+        assert!(repeated.is_kept);
+        assert_eq!(repeated.files[0].file.facts.hash, "new");
+    }
+}

@@ -203,8 +203,15 @@ impl Run {
         }
 
         let has_converged = self.monitor.has_converged();
+        let is_violated = self.monitor.is_violated();
+        let result = self.monitor.finish();
+        assert!(
+            !is_violated || result.verdict() == Verdict::Invalid,
+            "the monitor would stop a run that it does not fail: {result:?}"
+        );
+
         Report {
-            result: self.monitor.finish(),
+            result,
             has_converged,
             marked_ops: self.marked_ops,
         }

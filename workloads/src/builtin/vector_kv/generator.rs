@@ -461,4 +461,25 @@ mod tests {
             }
         }
     }
+
+    #[test]
+    fn only_a_key_with_siblings_is_resolved_at_the_end() {
+        let options = RunOptions::default();
+        let mut generator = VectorKvGenerator::new(&RunSetup {
+            options: &options,
+            node_ids: &options.node_ids(),
+        });
+        let key = KeySpace::private(0).remove(0);
+        generator.put(&key, 0, &mut Seed(1).stream("clocks"));
+
+        for (clocks, is_resolved) in [
+            (vec![], false),
+            (vec![vec![1, 0]], false),
+            (vec![vec![1, 0], vec![0, 1]], true),
+        ] {
+            let clocks = clocks.into_iter().map(VectorClock).collect();
+            generator.final_clocks.insert((key.clone(), 0), clocks);
+            assert_eq!(generator.keys_to_resolve(0).contains(&key), is_resolved);
+        }
+    }
 }

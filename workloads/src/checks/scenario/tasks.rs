@@ -187,16 +187,35 @@ mod tests {
         assert_eq!(name(11), "signal 11 (SIGSEGV)");
     }
 
-    #[test]
-    fn first_failure_of_a_test_decides_whether_it_was_cut_off() {
-        let result = |status| TestResult {
+    fn result(status: TestStatus) -> TestResult {
+        TestResult {
             name: "pay".to_owned(),
             unit: None,
             status,
             location: None,
             error: None,
-        };
+        }
+    }
 
+    #[test]
+    fn only_a_pass_makes_up_for_a_failure() {
+        use TestStatus::{Failed, Flaky, Passed, Running, Skipped};
+        for (reports, expected) in [
+            ([Running, Passed], Passed),
+            ([Failed, Passed], Flaky),
+            ([Failed, Running], Failed),
+            ([Failed, Skipped], Failed),
+        ] {
+            let mut attempt = Attempt::new(1, 0);
+            for status in reports {
+                attempt.on_test(result(status), 0, false);
+            }
+            assert_eq!(attempt.tests[0].result.status, expected, "{reports:?}");
+        }
+    }
+
+    #[test]
+    fn first_failure_of_a_test_decides_whether_it_was_cut_off() {
         let mut attempt = Attempt::new(1, 0);
         attempt.on_test(result(TestStatus::Running), 0, false);
         attempt.on_test(result(TestStatus::Failed), 1, true);
