@@ -14,21 +14,12 @@ pub(crate) fn render_requirements(suites: &[Suite]) -> String {
         }
 
         let rows = suite.requirements.iter().map(requirement_row);
-        let requirements = table(&["Requirement", "Item", "Bug that violates it"], rows);
+        let requirements = table(&["Requirement", "Item"], rows);
         sections.push(format!("### {}\n\n{requirements}", suite.name));
     }
     sections.join("\n")
 }
 
-/// Returns the cells for a requirement, its item and its bug.
 fn requirement_row(requirement: &Requirement) -> Vec<String> {
-    let bug = match &requirement.bug {
-        Some(bug) => inline_code(&bug.name),
-        None => String::new(),
-    };
-    vec![
-        requirement.text.clone(),
-        inline_code(&requirement.check),
-        bug,
-    ]
+    vec![requirement.text.clone(), inline_code(&requirement.check)]
 }
