@@ -24,6 +24,9 @@ markdown_extensions:
   - pymdownx.superfences
   - toc: { permalink: true }
 
+extra_css:
+  - tables.css
+
 nav:
   - Overview: index.md
   - Guides:
