@@ -59,6 +59,6 @@ mod tests {
         assert_eq!(sample(58, 0), 0, "the limit is far");
         assert_eq!(sample(64, 1), 2);
         assert_eq!(sample(70, 3), 3, "only the debt has been paid");
-        assert_eq!(sample(76, 19), 0, "time passes by itself");
+        assert_eq!(sample(76, 19), 0, "the node has waited long enough");
     }
 }
