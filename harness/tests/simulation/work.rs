@@ -49,6 +49,18 @@ fn threads_that_compute_until_a_timer_ends_do_not_reach_the_cpu_limit() {
 }
 
 #[test]
+fn deadline_that_is_missed_near_the_cpu_limit_is_undecided() {
+    let env = require!(set_up(&[]));
+    let program = format!("{TIMED_THREADS}\nraise TimeoutError('too few rounds')");
+    env.write("stress.py", &program);
+
+    let command = "test --seed 1 --cpu-limit 6 -- python3 stress.py";
+    let run = assert_verdict(&env, command, "unknown");
+
+    assert!(run.to_string().contains("was slowed down"), "{run:#}");
+}
+
+#[test]
 fn fake_clock_does_not_overtake_loopback() {
     let env = require!(set_up(&[]));
     assert_verdict(

@@ -182,6 +182,9 @@ impl World {
             let reason = "kept computing until it neared its CPU time limit (--cpu-limit), and was \
                           then charged a time that varies between runs";
             self.diagnostics.record_nondeterminism(Some(node), reason);
+            // On a faster machine, the program would have had this time for free.
+            let excuse = "was slowed down near its CPU time limit, which --cpu-limit can raise";
+            self.diagnostics.record_refusal(node, excuse);
         }
         part_ns
     }
